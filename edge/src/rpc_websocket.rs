@@ -17,7 +17,7 @@ use conclave_grpc_web::{
 use conclave_limits::{Caller, Lease};
 use conclave_proto::{
     Rpc as _,
-    conclave::registry::v1::registry_service::Lookup,
+    conclave::registry::v1::registry_service::{Checkpoint, Lookup},
     xmtp::backend::v1::{publish_service::Publish, subscription_service::Subscribe},
 };
 use conclave_topiclog::{CallContext, ShardLinks, platform::Platform as _};
@@ -36,9 +36,9 @@ use crate::{
     rpc_call::{RpcCall, bytes_limit},
 };
 
-/// The unary RPCs allowed on the WebSocket, which are those on a post's critical path. Both are safe to retry
-/// and have short responses.
-const SOCKET_RPCS: [&str; 2] = [Publish::PATH, Lookup::PATH];
+/// The unary RPCs allowed on the WebSocket, which are those that a post causes. All are safe to retry and have
+/// short responses.
+const SOCKET_RPCS: [&str; 3] = [Publish::PATH, Lookup::PATH, Checkpoint::PATH];
 /// The maximum number of bytes that a WebSocket client may send before it is admitted: enough for its head
 /// frame (the message that carries its headers), plus the same amount for its first subscription update.
 const EARLY_BYTES_MAX: usize = 2 * HEAD_BYTES_MAX;
@@ -148,7 +148,7 @@ impl SocketCalls {
         let (id, path) = frame
             .socket_call_id_and_path()
             .and_then(|(id, path)| Some((id, SOCKET_RPCS.into_iter().find(|carried| *carried == path)?)))
-            .ok_or("a call on a WebSocket needs an id, and the path of Publish or Lookup")?;
+            .ok_or("a call on a WebSocket needs an id, and the path of Publish, Lookup or Checkpoint")?;
         let memory = self.acquire_memory().filter(|_| !is_congested);
         let call = memory.is_some().then(|| self.new_call(path, frame));
         let body = RequestBody::Buffered(bytes.slice(frame_bytes..));

@@ -168,17 +168,34 @@ async function acceptAsThief({ id, ben, offer, groupOf }, device, owner, hasLeft
   await callWitnesses(id, "start");
 }
 
-test("a retired device's acceptance is never acted on, and does not spoil the earlier record", async (t) => {
+test("a retired device's acceptance is never acted on, and does not spoil the earlier post", async (t) => {
   const deal = await begin(t);
   await deal.recorded(1);
   await using phone = await Endpoint.open(deviceOf("ann"));
   await acceptAsThief(deal, deal.ann, phone);
-  const [earlier, later] = await deal.recorded(2);
+  const [record] = await deal.recorded(2);
   assert.deepEqual(
-    [earlier.result.posts.length, fileWarnings(earlier), fileWarnings(later)],
-    [1, [], ["inactive-signer"]],
+    record.messages.map(({ marks }) => marks.map(({ kind }) => kind)),
+    [[], ["inactive-signer"]],
   );
   assert.deepEqual([agreementsIn(deal.id), (await deal.readDeal()).agreement], [0, undefined]);
+});
+
+test("an offer whose author retires her device on seeing the acceptance still makes an agreement", async (t) => {
+  const { id, ann, ben, offer, address, readDeal, recorded } = await begin(t);
+  const counter = await ann.send(address, answer("Make it 6 million", offer));
+  await recorded(2);
+  await callWitnesses(id, "pause");
+  const { hash } = await ben.endpoint.send(address, answer("I accept", counter), { until: "stored" });
+  await until("the acceptance", () => ann.state.posts.some((post) => post.hash === hash));
+  await using phone = await Endpoint.open(deviceOf("ann"));
+  await retireDevice(phone, ann.address);
+  await callWitnesses(id, "start");
+  const [record] = await recorded(3);
+  assert.deepEqual(
+    [fileWarnings(record), (await readDeal()).agreement],
+    [[], { offer: counter.hash, acceptance: hash }],
+  );
 });
 
 test("a retired device cannot start or replace a deal's conversation, and its posts are marked", async (t) => {

@@ -2,15 +2,21 @@
 // pause or reset an agent have their own.
 
 import assert from "node:assert/strict";
+import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { retireDevice } from "../../target/client-package/dist/app.js";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
+import { temporaryFolder } from "../support/deployment.mjs";
+import { Liar } from "../support/liar.mjs";
 import { operate, OPERATOR, runOperator } from "../support/operator.mjs";
 import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 import { loginToken, WITH_USERS } from "../support/users.mjs";
 
+const MINUTE = 60_000;
+
 const objects = new AgentObjects();
+const folder = temporaryFolder();
 const eventually = (what, probe) => until(what, probe, 4 * DEFAULT_DEADLINE_MS, 250);
 const url = () => `${objects.url}/conclave`;
 
@@ -20,7 +26,7 @@ before(async () => {
   await objects.start({ ...variables, CONCLAVE_FILES_ENABLED: "true" }, "tests/agents/object_records_worker.js");
   await objects.call("desk", "start");
 });
-after(() => objects.stop());
+after(() => objects.stop().finally(() => folder.remove()));
 
 async function newDevice(t, user) {
   const options = { url: url(), store: ":memory:", storageName: crypto.randomUUID() };
@@ -39,15 +45,13 @@ const certified = (agent, { address }, count) =>
   eventually("the posts", async () => (await objects.call(agent, "certified", address)) === count);
 
 const setFault = (agent, { address }, fault) => objects.call(agent, "put", `fault:${address}`, fault);
-const makeDue = (agent, { address }, change = "") =>
-  objects.call(agent, "runSql", `UPDATE "conclave.records" SET dueAt = 0${change} WHERE address = '${address}'`);
 
 describe("an AgentObject with onRecord", { concurrency: true, timeout: 12 * DEFAULT_DEADLINE_MS }, () => {
   test("hands over each post and file once as new, including its own posts, under one name", async (t) => {
     const ann = await newDevice(t, "ann");
     await ann.send("agent:desk", [{ type: "text", text: "terms" }, await ann.attach(new File(["the PDF"], "a.pdf"))]);
     const first = await recordOf("desk", ann);
-    assert.match(first.name, /^[\w-]+\/0{8}-[0-9a-f]{32}\.jsonl$/);
+    assert.match(first.name, /^[\w-]+\/0{8}-rch_[\w-]{43}\.jsonl$/);
     assert.deepEqual([first.verdict, first.hasWarnings], ["open-ended", false]);
     assert.deepEqual([first.files, first.missingFiles], [[["a.pdf", "the PDF"]], []]);
     assert.deepEqual(
@@ -61,74 +65,95 @@ describe("an AgentObject with onRecord", { concurrency: true, timeout: 12 * DEFA
     assert.deepEqual([second.posts[0][2], second.posts[1]], [false, ["agent:desk", "noted", true, true]]);
   });
 
-  test("gives a post with a warning another name, and marks only that post as unreliable", async (t) => {
+  test("marks only a backdated post in a record that already has a warning, and keeps its name", async (t) => {
     const bea = await newDevice(t, "bea");
-    await bea.send("agent:desk", "yes");
-    const clean = await recordOf("desk", bea);
-    await bea.send("agent:desk", "pay \u202e001");
-    const warned = await recordOf("desk", bea, ({ hasWarnings }) => hasWarnings);
-    assert.equal(warned.name, clean.name.replace(".jsonl", "-warnings.jsonl"));
-    assert.deepEqual(
-      warned.posts.map((post) => post[3]),
-      [true, false],
-    );
+    const at = Date.now();
+    const { hash } = await bea.send("agent:desk", withContext("pay \u202e001", { at, after: null }));
+    await certified("desk", bea, 1);
+    const accept = withContext("I accept", { at: at + 4 * MINUTE, after: hash });
+    const acceptance = await objects.call("desk", "send", bea.address, accept);
+    const earlier = await recordOf("desk", bea, ({ posts }) => posts.length === 2);
+    await bea.send("agent:desk", withContext("Thanks", { at: at - 2 * MINUTE, after: acceptance.hash }));
+    const later = await recordOf("desk", bea, ({ posts }) => posts.length === 3);
+    assert.deepEqual([earlier.hasWarnings, later.name], [true, earlier.name]);
+    assert.deepEqual(later.marks, [["spoofing"], [], ["earlier-date"]]);
   });
 
-  test("never relies on a retired device's post, and gives its record another name", async (t) => {
+  test("relies on a post that was certified before its device's retirement, but not on a later one", async (t) => {
+    await objects.call("sleeper", "start");
     const stolen = await newDevice(t, "cem");
     const phone = await newDevice(t, "cem");
-    await stolen.send("agent:desk", "hello");
-    const clean = await recordOf("desk", stolen);
-    // Keep the row from falling due, so that the device is retired before the next record is made.
-    await eventually("the call to return", () => objects.call("desk", "isSettled", stolen.address));
-    await objects.call(
-      "desk",
-      "runSql",
-      `UPDATE "conclave.records" SET notBefore = 9e15 WHERE address = '${stolen.address}'`,
-    );
-    await stolen.send("agent:desk", "pay the thief");
-    await certified("desk", stolen, 2);
+    const [ray, sam] = await Promise.all([newDevice(t, "ray"), newDevice(t, "sam")]);
+    const group = { address: `group:${[stolen.name, ray.name, sam.name, "sleeper"].sort()}` };
+    await stolen.send(group.address, "hello");
+    await recordOf("sleeper", group);
+    await objects.call("sleeper", "pause");
+    await stolen.send(group.address, "pay the thief");
     await retireDevice(phone, stolen.address);
-    await makeDue("desk", stolen);
-    await phone.send("agent:desk", "wake up");
-    const late = await recordOf("desk", stolen, ({ posts }) => posts.length === 2);
-    assert.deepEqual(late.posts[1], ["user:cem", "pay the thief", true, false]);
-    assert.deepEqual([late.hasWarnings, late.name === clean.name], [true, false]);
+    await objects.call("sleeper", "start");
+    const late = await recordOf("sleeper", group, ({ posts }) => posts.length === 2);
+    assert.deepEqual(late.posts, [
+      ["user:cem", "hello", false, true],
+      ["user:cem", "pay the thief", true, false],
+    ]);
   });
 
-  test("retries with the best export so far, so that a retirement during an outage spoils nothing", async (t) => {
+  test("holds nothing while the app's storage hangs, and a retirement and a reset spoil nothing", async (t) => {
     await objects.call("outage", "start");
     const dan = await newDevice(t, "dan");
-    await setFault("outage", dan, "throw");
-    await dan.send("agent:outage", "hello");
-    await recordOf("outage", dan);
+    await setFault("outage", dan, "stall");
     await dan.send("agent:outage", "I accept");
-    await recordOf("outage", dan, ({ posts }) => posts.length === 2);
+    await recordOf("outage", dan);
     await retireDevice(dan);
+    await assert.rejects(objects.call("outage", "reset"));
     await setFault("outage", dan, null);
     await objects.call("outage", "pause");
     const retried = await recordOf("outage", dan, ({ fault }) => !fault);
-    assert.deepEqual([retried.hasWarnings, retried.posts[1]], [false, ["user:dan", "I accept", true, true]]);
+    assert.deepEqual([retried.hasWarnings, retried.posts], [false, [["user:dan", "I accept", true, true]]]);
+    assert.ok(!(await objects.call("outage", "tables")).includes("conclave.held-records"));
   });
 
-  test("hands over the clean export of a failed call before a later one that has a warning", async (t) => {
+  test("hands over a reply that was certified ahead of a post that it lists, once it is reliable", async (t) => {
+    await objects.call("patient", "start");
+    const ann = await Liar.open(t, {
+      url: url(),
+      credential: await loginToken("tia"),
+      store: path.join(folder.path, "tia"),
+    });
+    const [ben, cy] = await Promise.all([newDevice(t, "uli"), newDevice(t, "val")]);
+    const group = { address: `group:${[ann.endpoint.name, ben.name, cy.name, "patient"].sort()}` };
+    const first = await ann.endpoint.send(group.address, "one");
+    const [second] = await ann.announce(group.address, ["two"]);
+    await ben.send(group.address, withContext("yes", { at: Date.now(), after: first.hash, announced: [second.hash] }));
+    const early = await recordOf("patient", group, ({ posts }) => posts.length === 2);
+    assert.deepEqual(early.posts[1], ["user:uli", "yes", true, false]);
+    await ann.certify(group.address, [second]);
+    const whole = await recordOf("patient", group, ({ posts }) => posts.length === 3);
+    assert.deepEqual(whole.posts[1], ["user:uli", "yes", true, true]);
+  });
+
+  test("hands over the export that 0.9.0 held under its old name, which no new record replaces", async (t) => {
     await objects.call("holder", "start");
     const quin = await newDevice(t, "quin");
     await setFault("holder", quin, "throw");
     await quin.send("agent:holder", "yes");
     await recordOf("holder", quin);
-    await quin.send("agent:holder", "pay \u202e001");
+    const oldName = `cnv_old/00000000-${"0".repeat(32)}.jsonl`;
+    await objects.call("holder", "holdAsRelease09", quin.address, oldName);
+    await quin.send("agent:holder", "more");
     await certified("holder", quin, 2);
+    await retireDevice(quin);
     await setFault("holder", quin, null);
     await objects.call("holder", "pause");
     const stored = (await objects.call("holder", "calls", quin.address)).filter(({ fault }) => !fault);
     assert.deepEqual(
-      stored.map(({ hasWarnings, posts }) => [hasWarnings, posts.length]),
+      stored.map(({ name, posts }) => [name === oldName, posts.map(([, , isNew]) => isNew)]),
       [
-        [false, 1],
-        [true, 2],
+        [true, [true]],
+        [false, [false, true]],
       ],
     );
+    assert.ok(!(await objects.call("holder", "tables")).includes("conclave.held-records"));
   });
 
   test("repeats a call that a reset interrupted", async (t) => {
@@ -206,16 +231,36 @@ describe("an AgentObject with onRecord", { concurrency: true, timeout: 12 * DEFA
     );
   });
 
-  test("drops the export of a failed call once the app has forgotten the conversation", async (t) => {
+  test("forget() hands over the pending record first, and deletes nothing if that fails", async (t) => {
     await objects.call("forgetter", "start");
     const lea = await newDevice(t, "lea");
     await setFault("forgetter", lea, "throw");
     await lea.send("agent:forgetter", "my secret");
-    await recordOf("forgetter", lea);
-    await objects.call("forgetter", "forget", lea.address);
+    await certified("forgetter", lea, 1);
+    await assert.rejects(objects.call("forgetter", "forget", lea.address), /the bucket is down/);
+    await certified("forgetter", lea, 1);
     await setFault("forgetter", lea, null);
-    await eventually("the retry", async () => !(await objects.call("forgetter", "isStored", "my secret")));
-    assert.ok((await objects.call("forgetter", "calls", lea.address)).every(({ fault }) => fault));
+    await objects.call("forgetter", "forget", lea.address);
+    const { fault, posts } = (await objects.call("forgetter", "calls", lea.address)).at(-1);
+    assert.deepEqual([fault, posts], [null, [["user:lea", "my secret", true, true]]]);
+    for (const text of ["my secret", "export_checkpoint"])
+      assert.equal(await objects.call("forgetter", "isStored", text), false);
+  });
+
+  test("forget() inside onRecord does not wait for itself, but fails while a later post has no record", async (t) => {
+    await objects.call("tidy", "start");
+    const wen = await newDevice(t, "wen");
+    await objects.call("tidy", "put", "forgets", true);
+    await setFault("tidy", wen, "stall");
+    await wen.send("agent:tidy", "one");
+    await recordOf("tidy", wen);
+    await wen.send("agent:tidy", "two");
+    await certified("tidy", wen, 2);
+    await setFault("tidy", wen, null);
+    await eventually("the refusal", async () => /no record yet/.test(await objects.call("tidy", "get", "last error")));
+    await objects.call("tidy", "pause");
+    assert.equal((await objects.call("tidy", "calls", wen.address)).at(-1).posts.length, 2);
+    await certified("tidy", wen, 0);
   });
 
   test("calls onErase only after a running call for that user has returned", async (t) => {
@@ -258,7 +303,7 @@ describe("an AgentObject with onRecord", { concurrency: true, timeout: 12 * DEFA
     await objects.call("heir", "deploy", { name: "heir-2", previousNames: ["heir"] });
     await assert.rejects(objects.call("heir", "reset"));
     await objects.call("heir", "start");
-    assert.match(await objects.call("heir", "get", "last error"), /former agent.* no record/);
+    assert.match(await objects.call("heir", "get", "last error"), /former agent.* dropped, for 1 of/);
     await setFault("heir", pam, null);
     await pam.send("agent:heir-2", "new");
     const { posts } = await recordOf("heir", pam, ({ fault }) => !fault);
@@ -312,7 +357,7 @@ describe("an AgentObject with onRecord", { concurrency: true, timeout: 12 * DEFA
     await objects.call("flooded", "start");
     await send(last, 25);
     const excerpt = await recordOf("flooded", jon, ({ from }) => from > 0);
-    assert.match(excerpt.name, /\/00000005-[0-9a-f]+\.jsonl$/);
+    assert.match(excerpt.name, /\/00000005-rch_/);
     assert.deepEqual(excerpt.posts.at(-1), ["user:jon", "post 25", true, true]);
     const calls = await objects.call("flooded", "calls", jon.address);
     const texts = calls.flatMap(({ posts }) => posts.filter(([, , isNew]) => isNew).map(([, text]) => text));

@@ -27,7 +27,7 @@ export class Agent extends Base {
     if (ctx.id.name === "plain" && !ctx.storage.kv.get("has onRecord")) this.onRecord = undefined;
   }
 
-  async onRecord({ name, address, file, report, hasWarnings, posts, files, missingFiles }) {
+  async onRecord({ name, address, file, report, hasWarnings, posts, files, missingFiles }, { endpoint }) {
     const { kv, sql } = this.ctx.storage;
     const fault = kv.get(`fault:${address}`);
     const summary = {
@@ -36,6 +36,7 @@ export class Agent extends Base {
       hasWarnings,
       bytes: file.size,
       verdict: report.verdict,
+      marks: report.messages.map(({ marks }) => marks.map(({ kind }) => kind)),
       from: posts[0].position,
       posts: posts.map(({ from, content, isNew, isReliable }) => [
         from,
@@ -53,6 +54,7 @@ export class Agent extends Base {
       while (kv.get(`fault:${address}`)) await scheduler.wait(POLL_MS);
       kv.put(`profile:${posts[0].from}`, "stored late");
     }
+    if (kv.get("forgets")) await endpoint.forget(address);
     if (fault !== "reset") return;
     kv.delete(`fault:${address}`);
     await this.ctx.storage.sync();
@@ -87,11 +89,20 @@ export class Agent extends Base {
     return this.withEndpoint(async (endpoint) => (await endpoint.history(address, { last: 1 })).total);
   }
 
-  /** Returns whether the app has received everything of a conversation. */
-  isSettled(address) {
-    return (
-      this.ctx.storage.sql.exec(`SELECT dueAt FROM "conclave.records" WHERE address = ?`, address).one().dueAt === null
-    );
+  /** Stores a conversation's export in two chunks, as 0.9.0 did after a failed call. */
+  async holdAsRelease09(address, name) {
+    const bytes = await (await this.withEndpoint((endpoint) => endpoint.export(address))).arrayBuffer();
+    const { sql } = this.ctx.storage;
+    sql.exec(`CREATE TABLE "conclave.held-records" (address TEXT, offset INTEGER, firstPost INTEGER NOT NULL,
+      endPost INTEGER NOT NULL, name TEXT NOT NULL, bytes BLOB NOT NULL, PRIMARY KEY (address, offset))`);
+    for (const [offset, end] of [[999], [0, 999]])
+      sql.exec(
+        `INSERT INTO "conclave.held-records" VALUES (?, ?, 0, 1, ?, ?)`,
+        address,
+        offset,
+        name,
+        bytes.slice(offset, end),
+      );
   }
 
   remove(key) {

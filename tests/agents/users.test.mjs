@@ -4,7 +4,13 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
-import { checkExport, formatReport, formatTime, verify } from "../../target/client-package/dist/verify.js";
+import {
+  checkExport,
+  fileWarnings,
+  formatReport,
+  formatTime,
+  verify,
+} from "../../target/client-package/dist/verify.js";
 import {
   acceptDevice,
   addressWith,
@@ -514,7 +520,7 @@ test("an export between two users verifies, and its summary warns that they may 
   assert.deepEqual(missing, [`ann@example.org (on ${ann.address}) did not confirm in time.`]);
 });
 
-test("an export verifies if timestamped before a device's retirement, but has warnings if after", async () => {
+test("an export after a device's retirement has a warning only without its checkpoints or its state", async () => {
   await using laptop = await device("uma@example.org", "laptop");
   await using vic = await open("vic@example.org");
   await laptop.send(vic.address, withContext("I buy your car", { at: laptop.now(), after: null }));
@@ -530,16 +536,16 @@ test("an export verifies if timestamped before a device's retirement, but has wa
   const idsOf = (...endpoints) =>
     endpoints.map(({ address }) => members.find(({ agent }) => agent === address).agentId);
   const headers = { authorization: `Bearer ${await loginToken("vic@example.org")}` };
-  const naming = (...endpoints) => appendTimestamp(machine.url, headers, signed, idsOf(...endpoints));
-  const retired = await naming(laptop, vic);
+  const naming = (text, ...endpoints) => appendTimestamp(machine.url, headers, text, idsOf(...endpoints));
+  const retired = await naming(signed.replace(/^.*"export_checkpoint".*\n/m, ""), laptop, vic);
   for (const [file, state] of [
-    [await naming(), "unstated"],
-    [await naming(vic), "unstated"],
+    [await naming(signed), "unstated"],
+    [await naming(signed, vic), "unstated"],
     [retired, "retired"],
   ]) {
-    const { verdict, findings, result } = await check(file);
-    const weak = findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
-    assert.deepEqual([verdict, weak], ["has-warnings", ["states"]]);
+    const report = await check(file);
+    const { verdict, result } = report;
+    assert.deepEqual([verdict, fileWarnings(report)], ["has-warnings", ["inactive-signer"]]);
     assert.equal(states(result.states)[laptop.address], state);
   }
   assert.equal((await check(signed)).result.problem, "cut");
@@ -550,6 +556,7 @@ test("an export verifies if timestamped before a device's retirement, but has wa
   assert.equal((await check(honest)).verdict, "verified");
 
   const report = await checkExport(await vic.export(laptop.address), { key });
+  assert.deepEqual([report.verdict, report.messages[0].marks], ["open-ended", []]);
   assert.match(
     formatReport(report),
     /The device of uma@example.org was retired on .*when its user stops using it, but also/,

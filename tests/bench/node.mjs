@@ -3,6 +3,7 @@
 import { RAISED_LIMITS } from "../support/counting/budget.mjs";
 import { Machine, RUNTIMES } from "../support/machine.mjs";
 import { measureBroadcast } from "./node/broadcast.mjs";
+import { measureCheckpoints } from "./node/checkpoints.mjs";
 import { measureHistory } from "./node/history.mjs";
 import { measureLookups } from "./node/lookups.mjs";
 import { measureMissedPosts } from "./node/missed.mjs";
@@ -12,6 +13,7 @@ import { chosenParts } from "./support/figures.mjs";
 
 const PARTS = {
   posts: measurePosts,
+  checkpoints: measureCheckpoints,
   sizes: measureSizes,
   missed: measureMissedPosts,
   broadcast: measureBroadcast,

@@ -334,7 +334,7 @@ test("an export in an older format is reported as too old, with no other finding
 });
 
 test("an export in a newer format is reported as too new rather than as a forgery", async () => {
-  const { verdict, headline } = await check(lines.with(0, lines[0].replace('"version":4', '"version":6')), { key });
+  const { verdict, headline } = await check(lines.with(0, lines[0].replace('"version":4', '"version":8')), { key });
   assert.deepEqual([verdict, headline], ["failed", "This file is too new for this checker"]);
 });
 

@@ -47,6 +47,7 @@ describe("rate limits by address and agent", () => {
       REQUEST_AGENT: 6,
       PUBLISH: 7,
       INVITATION: 2,
+      CHECKPOINT: 2,
       IDENTITY_UPDATE: 3,
       CHAIN_VERIFY: 4,
       PUSH: 4,
@@ -143,6 +144,7 @@ describe("rate limits by address and agent", () => {
       ["push", 2, (caller) => client.notification.updateSubscriptions({ adds: [{}, {}] }, caller)],
       ["upload", 1, (caller) => client.attachment.createUpload({}, caller)],
       ["timestamp", 3, (caller) => client.registry.timestamp({ sha256: new Uint8Array(32) }, caller)],
+      ["checkpoint", 2, (caller) => client.registry.checkpoint({ sha256: new Uint8Array(32) }, caller)],
       ["proof", 2, publish(), { headers: { "conclave-agent": "forged" } }],
     ];
     for (const [index, [category, expected, call, agent]] of cases.entries()) {

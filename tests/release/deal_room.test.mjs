@@ -7,6 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
+import { checkExport, fileWarnings } from "../../target/client-package/dist/verify.js";
 import { launch, collectErrors } from "../support/browser.mjs";
 import { send } from "../support/chat_page.mjs";
 import { root, tool } from "../support/project.mjs";
@@ -37,6 +38,7 @@ const CONSOLE = `
     withContext,
     isLastUsed: opening(async (endpoint) => (await deviceOf(endpoint, endpoint.address, { maxAgeMs: 0 })).isLastUsed),
     registryKey: opening(async (endpoint) => JSON.stringify(await endpoint.registryKey())),
+    exportDeal: opening(async (endpoint) => (await endpoint.export((await endpoint.conversations())[0].address)).text()),
     retireOtherDevices: opening(async (endpoint) => {
       for (const { agent } of await listDevices(endpoint))
         if (agent !== endpoint.address) await retireDevice(endpoint, agent);
@@ -189,8 +191,26 @@ describe("the deal room", () => {
     await recordedPosts(ben).getByText("We recorded this as the agreement").waitFor();
   });
 
-  test("130 days later, without its devices or witnesses, the deal is read on new phones and printed", async () => {
+  test("130 days later, a browser's new export has no warning although Ben's device is retired", async () => {
+    await ann.goto(link);
+    await postOf(ann, "I accept", "certified");
+    // This closes an endpoint, which waits for the checkpoints that are under way.
+    const key = await ann.evaluate(() => window.registryKey());
+    await leave(ann);
+    await ben.context().close();
     await control("days-ago/0");
+    ben = await signIn(BEN, app.origin);
+    await ben.evaluate(() => window.retireOtherDevices());
+
+    await ann.goto(app.origin);
+    const report = await checkExport(new Blob([await ann.evaluate(() => window.exportDeal())]), { key });
+    assert.deepEqual([report.verdict, fileWarnings(report)], ["open-ended", []]);
+    assert.ok(report.advice[0].startsWith(`The device of ${BEN} was retired on`), report.advice[0]);
+    const daysAgo = (Date.now() - Date.parse(report.result.coverage.at(-1).signedBefore)) / DAY_MS;
+    assert.deepEqual([report.messages.at(-1).parts[0].text, Math.round(daysAgo)], ["I accept", 130]);
+  });
+
+  test("130 days later, without its devices or witnesses, the deal is read on new phones and printed", async () => {
     await Promise.all([ann, ben].map((page) => page.context().close()));
     await control(`${dealId()}/erase`);
 

@@ -4,9 +4,10 @@
 
 /** @import { KeyObject } from "node:crypto" */
 /** @import { Page } from "playwright-core" */
-import { createHash, createPrivateKey, randomBytes, sign } from "node:crypto";
+/** @import { SignedMessage } from "./record_signing.mjs" */
+import { randomBytes } from "node:crypto";
+import { changeRecord, decode, encode, idToBytes, keyFromSeed, makeSigner } from "./record_signing.mjs";
 
-/** @typedef {{ payload: string, signatures: { protected: string }[] }} SignedMessage */
 /**
  * The fields of a conversation's state row that this module uses. The row's other fields are preserved.
  * @typedef {{ conversation_id: string, head_record_hash: string, head_ordinal: number }} State
@@ -25,45 +26,9 @@ const TOKEN_AT = 65;
 const POST_ID_AT = 111;
 const SIGNATURES_FROM_END = [260, 195, 129, 64];
 
-const PKCS8_PREFIX = Buffer.from("302e020100300506032b657004220420", "hex");
-
-/** @param {Buffer} bytes */
-const encode = (bytes) => bytes.toString("base64url");
-/** @param {string} text */
-const decode = (text) => Buffer.from(text, "base64url");
-/** @param {unknown} value */
-const json = (value) => Buffer.from(JSON.stringify(value));
-/** @param {string} id */
-const idToBytes = (id) => decode(id.slice(4));
-/** @param {string} artifact @param {...Buffer} parts */
-const digest = (artifact, ...parts) =>
-  createHash("sha256").update(`org.social-harness/client/v2/${artifact}\0`).update(Buffer.concat(parts)).digest();
-/** @param {string} prefix @param {string} artifact @param {unknown} value */
-const hash = (prefix, artifact, value) => prefix + encode(digest(artifact, json(value)));
-
-/**
- * Returns a function that re-signs a member's statement with the given `fields` replaced.
- * @param {SignedMessage} message @param {Map<string, KeyObject>} keys
- */
-function makeSigner({ payload, signatures: [header] }, keys) {
-  const claims = JSON.parse(decode(payload).toString());
-  const statement = JSON.parse(decode(claims.body).toString());
-  const key = /** @type {KeyObject} */ (keys.get(claims.senderAgentId));
-  return (/** @type {object} */ fields) => {
-    const body = json({ ...statement, ...fields });
-    const messageId = `msg_${encode(digest("evidence-message-id", idToBytes(claims.senderAgentId), body).subarray(0, 16))}`;
-    return sign(
-      null,
-      Buffer.from(`${header.protected}.${encode(json({ ...claims, body: encode(body), messageId }))}`),
-      key,
-    );
-  };
-}
-
 /**
  * Returns a function that builds a conversation's next row, with its post's hash, and advances the head in `state` to
- * it. `last` is the export line that corresponds to `lastRow`. Object spread preserves key order, so the JSON stays
- * canonical.
+ * it. `last` is the export line that corresponds to `lastRow`.
  * @param {{ last: string, lastRow: string, state: State }} conversation @param {Map<string, KeyObject>} keys
  */
 function makeRowBuilder({ last, lastRow, state }, keys) {
@@ -76,11 +41,8 @@ function makeRowBuilder({ last, lastRow, state }, keys) {
   return (/** @type {number} */ deliverySequence) => {
     const postId = randomBytes(32);
     const previousRecordHash = state.head_record_hash;
-    const postIntent = { ...recordCore.action.postIntent, postId: `pst_${encode(postId)}` };
-    const postIntentHash = hash("pit_", "post-intent", postIntent);
-    const action = { ...recordCore.action, postIntent, postIntentHash, previousRecordHash };
-    const actionHash = hash("ach_", "action", action);
-    const recordHash = hash("rch_", "record", { ...recordCore, action, actionHash });
+    const changed = changeRecord(recordCore, { postId: `pst_${encode(postId)}` }, previousRecordHash);
+    const { postIntentHash, actionHash, recordHash } = changed;
     Object.assign(state, { head_record_hash: recordHash, head_ordinal: state.head_ordinal + 1 });
     const row = Buffer.from(lastRow, "base64");
     row.set(idToBytes(recordHash));
@@ -88,7 +50,8 @@ function makeRowBuilder({ last, lastRow, state }, keys) {
     row.writeBigUInt64BE(BigInt(deliverySequence), TOKEN_AT + 32);
     row.set(Buffer.concat([postId, idToBytes(previousRecordHash)]), POST_ID_AT);
     const signatures = [...signers.map((one) => one({ actionHash })), ...voters.map((one) => one({ recordHash }))];
-    for (const [index, signature] of signatures.entries()) row.set(signature, row.length - SIGNATURES_FROM_END[index]);
+    for (const [index, message] of signatures.entries())
+      row.set(decode(message.signatures[0].signature), row.length - SIGNATURES_FROM_END[index]);
     return { row: row.toString("base64"), postIntentHash };
   };
 }
@@ -220,10 +183,7 @@ export async function writeLongHistory(
   const lastLines = await page.evaluate(startConversations, { url, reader, writers, texts, credentials });
   const ids = lastLines.map((line) => JSON.parse(line).actionCertifiedRecord.recordCore.action.conversationId);
   const { agents, ends, deliveries } = await page.evaluate(readStores, { reader, writers, ids });
-  /** @param {string} seed */
-  const keyOf = (seed) =>
-    createPrivateKey({ key: Buffer.concat([PKCS8_PREFIX, decode(seed)]), format: "der", type: "pkcs8" });
-  const keys = new Map(agents.map(({ id, seed }) => [id, keyOf(seed)]));
+  const keys = new Map(agents.map(({ id, seed }) => [id, keyFromSeed(decode(seed))]));
   for (const [index, { state, lastRow }] of ends.entries()) {
     // Sign in Node, which is several times faster than a page, where each digest and signature waits for another
     // thread.

@@ -62,6 +62,7 @@ export type Clients = {
       { sha256: Uint8Array; agentIds?: string[] },
       { time: string; signature: Uint8Array; rotations: Uint8Array; states: string }
     >;
+    checkpoint: Unary<{ sha256: Uint8Array }, unknown>;
     lookup: Unary<{ by: Case<"agentName", string> }, { agentCard: Uint8Array }>;
     getSealingKey: Unary<Fields, { key: Uint8Array; principalId: string }>;
   };

@@ -33,6 +33,10 @@ extern "C" {
     #[wasm_bindgen(method, js_name = onAgentKeySeen)]
     pub(crate) fn on_agent_key_seen(this: &Observer, address: &str, thumbprint: &str);
 
+    /// Reports a conversation's number of certified posts, when it is loaded and whenever a record is stored.
+    #[wasm_bindgen(method, js_name = onHistoryLength)]
+    pub(crate) fn on_history_length(this: &Observer, address: &str, posts: f64, has_grown: bool);
+
     #[wasm_bindgen(method, js_name = onDeliveriesAvailable)]
     pub(crate) fn on_deliveries_available(this: &Observer);
 

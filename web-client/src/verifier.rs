@@ -1,7 +1,8 @@
 //! Lets JavaScript verify an export line by line, without an endpoint, a store or a network.
 
 use conclave_conversation::export::{
-    EXPORT_LINE_BYTES_MAX, ExportError, ExportStart, ExportVerifier, MetadataLine, verify_timestamp,
+    DatedRecord, EXPORT_LINE_BYTES_MAX, ExportError, ExportLine, ExportStart, ExportVerifier, MetadataLine,
+    verify_checkpoint, verify_timestamp,
 };
 use conclave_crypto::{PublicJwk, RegistryKeys, WireVersions, base64url};
 use serde_json::json;
@@ -9,7 +10,11 @@ use wasm_bindgen::prelude::*;
 
 /// A streaming verifier for one exported conversation history.
 #[wasm_bindgen]
-pub struct HistoryVerifier(ExportVerifier);
+pub struct HistoryVerifier {
+    verifier: ExportVerifier,
+    /// The records that the last cover line dated.
+    dated: Vec<DatedRecord>,
+}
 
 #[wasm_bindgen]
 impl HistoryVerifier {
@@ -24,7 +29,10 @@ impl HistoryVerifier {
             ExportStart::Genesis
         };
         let verifier = ExportVerifier::new(keys, WireVersions::for_stored_history(), start);
-        Some(HistoryVerifier(verifier))
+        Some(HistoryVerifier {
+            verifier,
+            dated: Vec::new(),
+        })
     }
 
     /// Returns the maximum length of a line in an export, in bytes.
@@ -34,16 +42,25 @@ impl HistoryVerifier {
 
     /// Verifies the next line. On failure, returns `{ line, problem, reason }` as JSON.
     pub fn verify_line(&mut self, bytes: &[u8]) -> Option<String> {
-        self.0
-            .verify_line(bytes)
-            .err()
-            .map(|error| format_rejection(&error))
+        match self.verifier.verify_line(bytes) {
+            Ok(ExportLine::Metadata(_, dated)) => self.dated = dated,
+            Ok(_) => {}
+            Err(error) => return Some(format_rejection(&error)),
+        }
+        None
+    }
+
+    /// Returns two numbers for each record that the checkpoint just verified dates: the record's index in the
+    /// file, and a bitmask of the members whose signatures the checkpoint lists.
+    pub fn dated_records(&self) -> Vec<u32> {
+        let pairs = self.dated.iter().map(|record| [record.index, record.signers]);
+        pairs.flatten().collect()
     }
 
     /// Verifies the end of the file, where `rest` holds any bytes after the last complete line. Reports
     /// failure in the same way as [`verify_line`](Self::verify_line).
     pub fn verify_end(&self, rest: &[u8]) -> Option<String> {
-        self.0
+        self.verifier
             .verify_end(rest)
             .err()
             .map(|error| format_rejection(&error))
@@ -57,12 +74,15 @@ fn registry_keys(first_key: &str, rotations: &str) -> Option<RegistryKeys> {
     Some(keys)
 }
 
-/// Returns whether `line` is a timestamp signed by one of `registry`'s keys.
+/// Returns whether `line` is a file's timestamp or a checkpoint, signed by one of `registry`'s keys.
 pub(crate) fn is_registry_timestamp(registry: &RegistryKeys, line: &str) -> bool {
-    let Ok(MetadataLine::Timestamp(timestamp, rotations)) = MetadataLine::parse(line.as_bytes()) else {
-        return false;
-    };
-    verify_timestamp(&timestamp, &rotations, registry).is_ok()
+    match MetadataLine::parse(line.as_bytes()) {
+        Ok(MetadataLine::Timestamp(timestamp, rotations)) => {
+            verify_timestamp(&timestamp, &rotations, registry).is_ok()
+        }
+        Ok(MetadataLine::Checkpoint(checkpoint)) => verify_checkpoint(&checkpoint, registry).is_ok(),
+        _ => false,
+    }
 }
 
 fn format_rejection(error: &ExportError) -> String {

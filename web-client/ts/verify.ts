@@ -11,6 +11,7 @@ export { renderReport } from "./evidence/render/render_report.js";
 export { renderComparison } from "./evidence/render/render_comparison.js";
 export type { AppStatement, RenderOptions } from "./evidence/render/options.js";
 export type { ReportedFile, SuppliedFile } from "./evidence/attachment_matching.js";
+export type { PostCoverage } from "./evidence/checkpoint_coverage.js";
 export type { Concern, Finding } from "./evidence/finding_types.js";
 export type { Mark, ReportedMessage } from "./evidence/report_messages.js";
 export { formatNames } from "./evidence/member_names.js";

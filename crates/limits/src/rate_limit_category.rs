@@ -37,6 +37,9 @@ pub enum RateLimitCategory {
     Transfer(TransferKind),
     /// Timestamps that the Registry signs. XMTP's rate limit specification (RATE) has no such category.
     Timestamp,
+    /// Checkpoints that the Registry signs. They are counted separately so that a busy conversation cannot
+    /// prevent an export. XMTP's rate limit specification (RATE) has no such category.
+    Checkpoint,
     /// Requests for a user's sealing key. XMTP's rate limit specification (RATE) has no such category.
     SealingKey,
 }
@@ -60,7 +63,7 @@ pub enum TransferKind {
 
 impl RateLimitCategory {
     /// All categories, with one entry for each distinct name.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::Request,
         Self::Publish,
         Self::IdentityUpdate,
@@ -74,6 +77,7 @@ impl RateLimitCategory {
         Self::Proof,
         Self::Transfer(TransferKind::Published),
         Self::Timestamp,
+        Self::Checkpoint,
         Self::SealingKey,
     ];
 
@@ -94,6 +98,7 @@ impl RateLimitCategory {
             Self::Proof => "proof",
             Self::Transfer(_) => "transfer",
             Self::Timestamp => "timestamp",
+            Self::Checkpoint => "checkpoint",
             Self::SealingKey => "sealing_key",
         }
     }
@@ -125,6 +130,8 @@ impl RateLimitCategory {
             (Self::Proof, _) => minute(600),
             (Self::Timestamp, CallerKind::Agent) => minute(120),
             (Self::Timestamp, _) => minute(600),
+            (Self::Checkpoint, CallerKind::Agent) => minute(600),
+            (Self::Checkpoint, _) => minute(12_000),
             (Self::SealingKey, _) => minute(120),
             // The rate's window is short because an unidentified caller that could send a minute's worth of
             // bytes in one burst would keep the runtime busy for that long.

@@ -55,8 +55,8 @@ use conclave_proto::{
     conclave::registry::v1::{
         GetSignerResponse, RegisterResponse, ReportOpenedResponse, RetireDeviceResponse,
         registry_service::{
-            GetSealingKey, GetSigner, List, Lookup, LookupUser, Register, ReportOpened, RetireDevice,
-            Timestamp,
+            Checkpoint, GetSealingKey, GetSigner, List, Lookup, LookupUser, Register, ReportOpened,
+            RetireDevice, Timestamp,
         },
     },
 };
@@ -204,7 +204,7 @@ impl<S: Sql> Registry<S> {
         } else if path == List::PATH {
             let after = request::parse_list(request::decode::<List>(request)?)?;
             self.list(after).map(|response| response.encode_to_vec())
-        } else if path == Timestamp::PATH {
+        } else if path == Timestamp::PATH || path == Checkpoint::PATH {
             self.issue_timestamp(&request::decode::<Timestamp>(request)?, now_ns)
                 .map(|response| response.encode_to_vec())
         } else if path == LookupUser::PATH {

@@ -347,6 +347,15 @@ pub mod registry_service {
         type Request = super::TimestampRequest;
         type Response = super::TimestampResponse;
     }
+    /// `/conclave.registry.v1.RegistryService/Checkpoint`
+    #[derive(Clone, Copy, Debug)]
+    pub struct Checkpoint;
+    impl crate::Rpc for Checkpoint {
+        const PATH: &'static str = "/conclave.registry.v1.RegistryService/Checkpoint";
+        const KIND: crate::RpcKind = crate::RpcKind::Unary;
+        type Request = super::TimestampRequest;
+        type Response = super::TimestampResponse;
+    }
     /// `/conclave.registry.v1.RegistryService/GetCaller`
     #[derive(Clone, Copy, Debug)]
     pub struct GetCaller;

@@ -1,5 +1,7 @@
 // Runs agents in child processes for the benchmarks of `cargo xtask bench node`.
 
+import { pathToFileURL } from "node:url";
+
 const TEXT = "x".repeat(100);
 
 let lastNumber = 0;
@@ -46,7 +48,8 @@ export class Agents {
   static async start(machine, names, url = machine.url) {
     const agents = new Agents();
     agents.#member = await machine.member(newNames(1)[0]);
-    agents.#place = { url, folder: machine.file("state") };
+    const client = pathToFileURL(`${machine.file("node_modules/@conclave/client/dist")}/`).href;
+    agents.#place = { url, folder: machine.file("state"), client };
     await agents.open(names);
     return agents;
   }
@@ -58,6 +61,14 @@ export class Agents {
   /** Closes the named agents. The process keeps running, so its compiled code stays warm. */
   close(names) {
     return this.#member.run((_, all) => Promise.all(all.map((name) => agents[name].close())), names);
+  }
+
+  /** Keeps this process's agents from requesting checkpoints, by hiding from them that their histories grow. */
+  disableCheckpoints() {
+    return this.#member.run(async (_, client) => {
+      const { EventHub } = await import(new URL("owner/event_hub.js", client).href);
+      EventHub.prototype.onHistoryLength = () => undefined;
+    }, this.#place.client);
   }
 
   file(name) {

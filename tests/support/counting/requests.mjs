@@ -69,6 +69,12 @@ export function query(groupIds, limit) {
   return unary("/xmtp.backend.v1.QueryService/Query", "xmtp.backend.v1.QueryRequest", { queries, limit });
 }
 
+/** Builds a request for a checkpoint with the states of `agentIds`. */
+export function checkpoint(/** @type {string[]} */ agentIds) {
+  const fields = { sha256: new Uint8Array(32), agentIds };
+  return unary("/conclave.registry.v1.RegistryService/Checkpoint", "conclave.registry.v1.TimestampRequest", fields);
+}
+
 const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
 /** The number of frames that a subscription receives before its first envelope: Started and Applied. */
 export const PREAMBLE = 2;

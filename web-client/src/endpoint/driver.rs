@@ -29,7 +29,7 @@ use super::invitations::changes_invitations;
 use super::pending_calls::{PendingCalls, PendingSend, fatal_failure, send_failure};
 use super::registry::RegistryClient;
 use super::timers::{Timers, is_overdue_from_sleep};
-use super::view_events::view_changes;
+use super::view_events::{ViewChange, view_changes};
 use super::waiting_invitations::WaitingInvitations;
 use crate::error_codes::Code;
 use crate::event_observer::Observer;
@@ -232,6 +232,11 @@ impl Driver {
             self.observer.on_transitions_committed(stored);
         }
         self.report_to_views(&changes, &step);
+        for change in &changes {
+            if let ViewChange::Record(id, _) = change {
+                self.report_history_length(id, true);
+            }
+        }
         for effect in step.effects {
             self.run_effect(effect)?;
         }

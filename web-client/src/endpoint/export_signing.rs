@@ -55,7 +55,7 @@ impl EndpointHandle {
         })))
     }
 
-    /// Returns whether `line` is a timestamp signed by the pinned Registry. Including any other timestamp
+    /// Returns whether `line` is a timestamp or checkpoint signed by the pinned Registry. Including any other
     /// would make the whole export fail verification.
     pub fn is_trusted_timestamp(&self, line: &str) -> bool {
         is_registry_timestamp(&self.registry.keys(), line)

@@ -171,7 +171,10 @@ impl Driver {
 
     pub(super) fn on_cache_event(&mut self, event: CacheEvent) {
         match event {
-            CacheEvent::Loaded(id) => self.report_member_keys(&id),
+            CacheEvent::Loaded(id) => {
+                self.report_member_keys(&id);
+                self.report_history_length(&id, false);
+            }
             CacheEvent::Unloaded {
                 conversation_id,
                 address,

@@ -11,6 +11,7 @@
 mod agent_keys;
 mod agent_proofs;
 mod arrival_times;
+mod checkpoints;
 mod consent_choices;
 mod contacts;
 mod database_access;

@@ -149,6 +149,9 @@ pub(crate) async fn open(
     driver.spawn_proof_signer(prover);
     driver.report_stored_keys(&identity.card);
     driver.commit().await?;
+    for view in driver.engine.conversations() {
+        driver.report_history_length(view.membership.conversation_id(), false);
+    }
     driver.update_contact_statuses();
     driver.report_invitations();
     driver.store.mark_verified().await?;

@@ -237,7 +237,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * it returns. Each error is reported to `onError`, and `conclave operate status` reports a record that keeps failing.
    * Stop writing when `context.signal` aborts, or a call that has timed out could overwrite a later record.
    *
-   * Pending records are lost if the agent forgets their conversation or gets a successor, so call `pause` first.
+   * `endpoint.forget` hands over the conversation's pending records first. Inside this method, call it only on
+   * `context.endpoint`, where it fails while a later post has no record. A successor drops the pending records and
+   * reports their number to `onError`, so call `pause` before you deploy one.
    *
    * @example
    * ```ts
@@ -338,8 +340,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * If the class has an `onRecord`, every pending record is handed over first, and each attachment is tried at least
    * once. If this method rejects, a record is still pending, so do not delete the storage.
    *
-   * @throws the errors of `Endpoint.open` and `onRecord`, or `unavailable` if the Registry provides no timestamp or
-   *   posts keep arriving.
+   * @throws the errors of `Endpoint.open` and `onRecord`, or `unavailable` if the Registry provides no checkpoint
+   *   or timestamp, or posts keep arriving.
    */
   async pause(): Promise<void> {
     const hasRecords = this.onRecord !== undefined && this.#identity() !== undefined;
@@ -561,8 +563,11 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
       // mistyped name destroys nothing.
       if (this.#agentHistory.recordOpened(agent, Date.now())) {
         restartMaintenance(storage);
-        if (this.#records.dueAt < Infinity)
-          this.#report(new Error("the former agent's pending records are lost, so some posts or files have no record"));
+        const dropped = this.#records.pending().length;
+        if (dropped > 0)
+          this.#report(
+            new Error(`the former agent's pending records were dropped, for ${dropped} of its conversations`),
+          );
         this.#records.clear();
       }
       // An endpoint in a Durable Object always has a cache, because it loads conversations on demand.

@@ -72,7 +72,7 @@ async function deleteConversations(
     if (owner !== undefined || length > 0) {
       await agent.leftovers.queueTopics(device);
       await forget(internalsOf(endpoint), device, { bars: true });
-    } else await endpoint.forget(device);
+    } else await forget(internalsOf(endpoint), device);
     await deleteDeviceData(agent, device);
     if (owner !== undefined) conversations += 1;
   }

@@ -1,12 +1,15 @@
 /** Creates the export for a conversation's next record, and everything that is derived from it. */
 import wasm from "../conclave_web_client_bg.wasm";
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { checkExport } from "../evidence/check_export.js";
-import { fileWarnings, isPostReliable } from "../evidence/reliance.js";
+import { fileWarnings, postObjections } from "../evidence/reliance.js";
+import { readContext } from "../rules/content/read.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { Address, HistoryEntry } from "../rules/types.js";
-import type { VolumeFile } from "./record_queue.js";
+import { describeError } from "../rules/util/foreign_error.js";
 import type { ConversationRecord } from "./record_types.js";
+import { findNewPosts } from "./rules/new_posts.js";
 import { isVolumeFull, openVolume, recordName, type RecordProgress } from "./rules/records.js";
 
 /** One conversation, for the duration of one attempt. */
@@ -14,6 +17,12 @@ export interface RecordSource {
   readonly endpoint: Endpoint;
   readonly address: Address;
   readonly signal: AbortSignal;
+}
+
+/** An export, and the position of its first post in the conversation. */
+export interface VolumeFile {
+  readonly file: Blob;
+  readonly from: number;
 }
 
 export type RecordWithoutFiles = Omit<ConversationRecord, "files" | "missingFiles">;
@@ -27,9 +36,23 @@ export async function readPost({ endpoint, address, signal }: RecordSource, posi
 }
 
 /**
+ * Waits until the conversation's first `posts` posts have checkpoints. A record must not show a post as clean before
+ * then, because a retirement would put a warning on that post in the record that replaces it.
+ */
+async function awaitCheckpoints({ endpoint, address, signal }: RecordSource, posts: number): Promise<void> {
+  await internalsOf(endpoint)
+    .client.call("checkpoint", [address, posts], signal)
+    .catch((cause: unknown) => {
+      signal.throwIfAborted();
+      const message = `the Registry did not provide a checkpoint (${describeError(cause)})`;
+      throw new ConclaveError("unavailable", message, { retryable: true, cause });
+    });
+}
+
+/**
  * Exports the current volume, with as many of the conversation's `total` posts as fit into it.
  *
- * @throws `unavailable` if the Registry provides no timestamp.
+ * @throws `unavailable` if the Registry provides no checkpoint or timestamp.
  */
 export async function exportVolume(source: RecordSource, progress: RecordProgress, total: number): Promise<VolumeFile> {
   const { endpoint, address, signal } = source;
@@ -41,6 +64,7 @@ export async function exportVolume(source: RecordSource, progress: RecordProgres
     }
   }
   const { from, end } = volume;
+  await awaitCheckpoints(source, end);
   if (from > 0 || end < total)
     return { from, file: (await endpoint.excerpt(address, { from, to: end - 1, signal })).file };
   const file = await endpoint.export(address, { signal });
@@ -48,33 +72,34 @@ export async function exportVolume(source: RecordSource, progress: RecordProgres
   return { from, file };
 }
 
-/** Checks an export, and describes it to the app, which has already received `recorded` posts. */
+/** Checks an export, and describes it to the app. Also returns the posts that may be new again in a later record. */
 export async function describeVolume(
   { endpoint, address, signal }: RecordSource,
   { file, from }: VolumeFile,
-  recorded: number,
-): Promise<RecordWithoutFiles> {
+  progress: RecordProgress,
+): Promise<{ described: RecordWithoutFiles; waiting: number[] }> {
   const report = await checkExport(file, { key: await endpoint.registryKey(), wasm, signal });
   const { result } = report;
   if (!result?.signaturesValid) throw new ConclaveError("corrupt", `the export is invalid: ${report.headline}`);
-  const { conversationId, members, states } = result;
-  const warnings = fileWarnings(report);
-  const name = await recordName({
-    conversationId,
-    from,
-    firstHash: result.posts[0]?.recordHash ?? "",
-    states,
-    warnings,
-  });
-  const posts = result.posts.map(({ hash, postId, author, content }, index) => ({
+  const { conversationId, members } = result;
+  const judged = result.posts.map((post, index) => ({
+    ...post,
+    position: from + index,
+    context: readContext(post.content),
+    objections: postObjections(report, index),
+  }));
+  const { positions, waiting } = findNewPosts(judged, progress);
+  const posts = judged.map(({ hash, postId, author, content, position, objections }) => ({
     hash,
     postId,
     author,
     content,
-    position: from + index,
+    position,
     from: members.find(({ agent }) => agent === author)?.user ?? author,
-    isNew: from + index >= recorded,
-    isReliable: isPostReliable(report, index),
+    isNew: positions.has(position),
+    isReliable: objections.length === 0,
   }));
-  return { name, address, conversationId, file, report, hasWarnings: warnings.length > 0, posts };
+  const name = recordName(conversationId, from, result.posts[0]?.recordHash ?? "");
+  const hasWarnings = fileWarnings(report).length > 0;
+  return { described: { name, address, conversationId, file, report, hasWarnings, posts }, waiting };
 }

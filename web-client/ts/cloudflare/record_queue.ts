@@ -1,22 +1,18 @@
 /**
  * Stores which conversations need a record, and what the app has received of each. This is separate from `Timers`,
  * which are limited in number and can be dropped, whereas any number of conversations can be waiting and none may be
- * lost. The tables exist only in an object whose class has had an `onRecord`.
+ * lost. The table exists only in an object whose class has had an `onRecord`.
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import type { Address } from "../rules/types.js";
+import { deleteHeldExports, hasTable } from "./held_exports.js";
 import { dueAfterPost, FAILING_ATTEMPTS, NOTHING_RECORDED, type RecordProgress } from "./rules/records.js";
 
 const TABLE = "conclave.records";
-/** The exports whose `onRecord` call failed, in chunks, because a row holds at most 2 MB. */
-const HELD_TABLE = "conclave.held-records";
-const CHUNK_BYTES = 1 << 20;
 const SCHEMA = [
   `TABLE IF NOT EXISTS "${TABLE}" (address TEXT PRIMARY KEY, dueAt REAL, notBefore REAL NOT NULL,
      attempts INTEGER NOT NULL, isBehind INTEGER NOT NULL, progress TEXT NOT NULL) WITHOUT ROWID`,
   `INDEX IF NOT EXISTS "${TABLE}.due" ON "${TABLE}" (dueAt) WHERE dueAt IS NOT NULL`,
-  `TABLE IF NOT EXISTS "${HELD_TABLE}" (address TEXT, offset INTEGER, firstPost INTEGER NOT NULL,
-     endPost INTEGER NOT NULL, name TEXT NOT NULL, bytes BLOB NOT NULL, PRIMARY KEY (address, offset))`,
 ];
 
 export interface RecordRow {
@@ -30,18 +26,6 @@ export interface RecordRow {
   /** Whether the conversation has a post that the app has not received. */
   readonly isBehind: boolean;
   readonly progress: RecordProgress;
-}
-
-/** An export, and the position of its first post in the conversation. */
-export interface VolumeFile {
-  readonly file: Blob;
-  readonly from: number;
-}
-
-/** An export, with its record's name and the position that follows its last post. */
-export interface NamedVolume extends VolumeFile {
-  readonly name: string;
-  readonly end: number;
 }
 
 type StoredRow = Omit<RecordRow, "dueAt" | "progress"> & { readonly dueAt: number | null; readonly progress: string };
@@ -108,39 +92,14 @@ export class RecordQueue {
   }
 
   delete(address: Address): void {
-    this.release(address);
+    deleteHeldExports(this.#sql, address);
     this.#query(`DELETE FROM "${TABLE}" WHERE address = ?`, address);
   }
 
   /** Deletes every row. A successor agent has other conversations under the same addresses. */
   clear(): void {
-    for (const table of [HELD_TABLE, TABLE]) this.#query(`DELETE FROM "${table}"`);
-  }
-
-  /** Keeps an export for the next attempt in place of any other, unless the conversation's row has been deleted. */
-  async hold(address: Address, { file, from, end, name }: NamedVolume): Promise<void> {
-    const bytes = await file.arrayBuffer();
-    if (this.read(address) === undefined) return;
-    this.release(address);
-    for (let offset = 0; offset < bytes.byteLength; offset += CHUNK_BYTES) {
-      const chunk = bytes.slice(offset, offset + CHUNK_BYTES);
-      this.#sql.exec(`INSERT INTO "${HELD_TABLE}" VALUES (?, ?, ?, ?, ?, ?)`, address, offset, from, end, name, chunk);
-    }
-  }
-
-  held(address: Address): NamedVolume | undefined {
-    const statement = `SELECT * FROM "${HELD_TABLE}" WHERE address = ? ORDER BY offset`;
-    const chunks = this.#query<{ firstPost: number; endPost: number; name: string; bytes: ArrayBuffer }>(
-      statement,
-      address,
-    );
-    if (chunks[0] === undefined) return undefined;
-    const { firstPost: from, endPost: end, name } = chunks[0];
-    return { file: new Blob(chunks.map(({ bytes }) => bytes)), from, end, name };
-  }
-
-  release(address: Address): void {
-    this.#query(`DELETE FROM "${HELD_TABLE}" WHERE address = ?`, address);
+    deleteHeldExports(this.#sql);
+    this.#query(`DELETE FROM "${TABLE}"`);
   }
 
   #addresses(condition: string, ...values: unknown[]): Address[] {
@@ -153,9 +112,8 @@ export class RecordQueue {
     this.#sql.exec(`INSERT OR REPLACE INTO "${TABLE}" VALUES (?, ?, ?, ?, ?, ?)`, ...values, JSON.stringify(progress));
   }
 
-  /** Runs a statement if the tables exist. That cannot be cached, because the app may call `deleteAll`. */
+  /** Runs a statement if the table exists. */
   #query<Row>(statement: string, ...values: unknown[]): Row[] {
-    const hasTable = this.#sql.exec("SELECT 1 FROM sqlite_master WHERE name = ?", TABLE).toArray().length > 0;
-    return hasTable ? (this.#sql.exec(statement, ...values).toArray() as Row[]) : [];
+    return hasTable(this.#sql, TABLE) ? (this.#sql.exec(statement, ...values).toArray() as Row[]) : [];
   }
 }

@@ -6,14 +6,20 @@
  * reconciliation was less than a day ago.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { forget } from "../endpoint/forget.js";
+import { internalsOf } from "../endpoint/internals.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
+import { checkAgentAddress } from "../rules/addresses.js";
+import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { LogFields } from "../rules/log/line.js";
-import type { Address } from "../rules/types.js";
+import type { Address, AgentAddress } from "../rules/types.js";
 import { Semaphore } from "../rules/util/semaphore.js";
 import { DAY_MS } from "../rules/util/time.js";
 import { InterruptibleSleep, withDeadline } from "../time/timer.js";
+import { deleteHeldExports, readHeldExport } from "./held_exports.js";
 import { handOverRecord, type RecordHandler } from "./record_attempt.js";
 import { RecordQueue } from "./record_queue.js";
+import type { ConversationRecord } from "./record_types.js";
 import { filesDueAt } from "./rules/record_files.js";
 import { recordGapMs, retryDelayMs } from "./rules/records.js";
 
@@ -34,6 +40,7 @@ export async function pruneRecords(queue: RecordQueue, endpoint: Endpoint): Prom
 
 export class RecordRunner {
   readonly #kv: ObjectStorage["kv"];
+  readonly #sql: ObjectStorage["sql"];
   readonly #queue: RecordQueue;
   readonly #endpoint: Endpoint;
   readonly #handle: RecordHandler;
@@ -45,9 +52,10 @@ export class RecordRunner {
 
   constructor(storage: ObjectStorage, endpoint: Endpoint, handle: RecordHandler) {
     this.#kv = storage.kv;
+    this.#sql = storage.sql;
     this.#queue = new RecordQueue(storage);
     this.#endpoint = endpoint;
-    this.#handle = handle;
+    this.#handle = (record, context) => handle(record, { ...context, endpoint: this.#endpointDuring(record) });
     this.#reconciledAt = this.#kv.get<number>(RECONCILED_KEY) ?? 0;
     this.#kv.delete(RECONCILED_KEY);
   }
@@ -80,6 +88,7 @@ export class RecordRunner {
     keepOpenDuring: (work: () => Promise<unknown>) => Promise<unknown>,
     onError: (error: unknown, ids: LogFields) => void,
   ): Promise<void> {
+    internalsOf(this.#endpoint).beforeForget = (agent) => this.#flushBeforeForget(agent, closing);
     while (!closing.aborted) {
       if (this.#needsReconciling()) await keepOpenDuring(() => this.#turn.run(closing, () => this.#reconcile()));
       const address = this.#queue.nextDue(Date.now());
@@ -100,11 +109,41 @@ export class RecordRunner {
    */
   async flush(signal: AbortSignal): Promise<void> {
     await this.#turn.run(signal, () => this.#reconcile());
-    for (const address of this.#queue.pending()) {
-      let hasBacklog: boolean;
-      do hasBacklog = await this.#attempt(address, signal);
-      while (hasBacklog);
-    }
+    for (const address of this.#queue.pending()) while (await this.#attempt(address, signal));
+  }
+
+  /** Hands over all that is pending of one conversation, including posts whose events have yet to arrive. */
+  async #flushBeforeForget(agent: AgentAddress, signal: AbortSignal): Promise<void> {
+    if (await this.#hasPostsBeyond(agent)) this.#onPost(agent);
+    while (await this.#attempt(agent, signal));
+  }
+
+  /**
+   * Returns the endpoint for a call of `onRecord`. Its `forget` cannot wait for another call, because calls run one at
+   * a time. It fails instead, and the retry of `record` has the later posts.
+   */
+  #endpointDuring({ address, posts }: ConversationRecord): Endpoint {
+    const forgetNow = async (agent: AgentAddress): Promise<void> => {
+      const recorded = agent === address ? (posts.at(-1)?.position ?? 0) + 1 : undefined;
+      if (await this.#hasPostsBeyond(agent, recorded))
+        throw new ConclaveError("unavailable", "the conversation's latest posts have no record yet", {
+          retryable: true,
+        });
+      await forget(internalsOf(this.#endpoint), agent);
+    };
+    return Object.create(this.#endpoint, { forget: { value: forgetNow } }) as Endpoint;
+  }
+
+  /** Returns whether a conversation has more posts than `recorded`, or by default than the app has received. */
+  async #hasPostsBeyond(agent: AgentAddress, recorded?: number): Promise<boolean> {
+    checkAgentAddress(agent);
+    const { total } = await this.#endpoint.history(agent, { last: 1 }).catch((error: unknown) => {
+      // A damaged conversation cannot be exported, and forgetting it is the way to get rid of it.
+      if (!hasCode(error, "corrupt")) throw error;
+      this.#queue.delete(agent);
+      return { total: 0 };
+    });
+    return total > (recorded ?? this.#queue.read(agent)?.progress.posts ?? 0);
   }
 
   #onPost(address: Address): void {
@@ -154,11 +193,11 @@ export class RecordRunner {
       const current = (this.#current = { address, hasNewPost: false });
       try {
         const source = { endpoint: this.#endpoint, address, signal };
-        const { progress, total } = await handOverRecord(source, queue, row, this.#handle);
+        const { progress, total } = await handOverRecord(source, row, readHeldExport(this.#sql, address), this.#handle);
         const notBefore = Date.now() + recordGapMs(progress);
         const isBehind = current.hasNewPost || progress.posts < total;
         const dueAt = Math.max(isBehind ? 0 : filesDueAt(progress.files), notBefore);
-        queue.release(address);
+        deleteHeldExports(this.#sql, address);
         queue.update(address, { attempts: 0, dueAt, notBefore, isBehind, progress });
         return progress.posts < total || filesDueAt(progress.files) === 0;
       } catch (error) {

@@ -8,8 +8,8 @@ import type { Address, AgentAddress, Post, UserAddress } from "../rules/types.js
 export interface ConversationRecord {
   /**
    * The name to store `file` under, replacing any file with that name. It starts with `conversationId` and a slash, and
-   * is safe in a URL's path. It depends on which members are inactive and on whether there is any other warning, so a
-   * record never replaces a better one. Names sort by the position of the file's first post.
+   * is safe in a URL's path. It depends only on the conversation and the file's first post, and sorts by that post's
+   * position. A later record can have more warnings, but never on a post that a checkpoint had covered.
    */
   readonly name: string;
   /** The conversation's address, as this agent sees it. */
@@ -23,7 +23,7 @@ export interface ConversationRecord {
   readonly file: Blob;
   /** The result of `checkExport` for `file`, with the key of the agent's Registry. */
   readonly report: Report;
-  /** Whether the file has any warning, including one about an inactive member. */
+  /** Whether the file has any warning. */
   readonly hasWarnings: boolean;
   /** Every post in the file, oldest first. */
   readonly posts: readonly RecordedPost[];
@@ -42,11 +42,14 @@ export interface RecordedPost extends Post {
   readonly position: number;
   /** The user whose device wrote the post, or `author` if the file names no such user. */
   readonly from: UserAddress | AgentAddress;
-  /** Whether no completed call has included the post. It can be `true` more than once, after a failure or a reset. */
+  /**
+   * Whether no completed call has included the post. It can be `true` more than once, after a failure or a reset. A
+   * reply that was certified ahead of a post that its author had seen is also new again when it becomes reliable.
+   */
   readonly isNew: boolean;
   /**
-   * Whether a program can act on the post: the file's timestamp lists its author as active, and the post has no
-   * warning. It is `false` in every record made after the author's device was retired, even for an earlier post.
+   * Whether a program can act on the post, because it has no warning. It stays `true` when the author's device is
+   * retired later, so check the device yourself if that matters.
    */
   readonly isReliable: boolean;
 }

@@ -431,8 +431,6 @@ export class Endpoint {
    * Exports consecutive certified posts as a file that `checkExport` and the verify page can check, without disclosing
    * the rest of the conversation. The file names the members' users, and the Registry timestamps its hash.
    *
-   * Create it promptly, because an excerpt that is timestamped after a member was retired carries a warning.
-   *
    * @example
    * ```ts
    * const { file } = await endpoint.excerpt("agent:bob", { from: proposal.position, to: answer.position });
@@ -590,9 +588,13 @@ export class Endpoint {
    * Groups, conversations with the same user's other devices and the app's {@link Endpoint.values} are kept. So are
    * files that another conversation has too, and those that release 0.9.0 or earlier cached.
    *
-   * @throws {@link ConclaveError} for an invalid address, or if the endpoint is closed.
+   * In an `AgentObject` with an `onRecord`, the conversation's pending records are handed over first. If that fails,
+   * nothing is deleted.
+   *
+   * @throws {@link ConclaveError} for an invalid address, or if the endpoint is closed; or the error of a record.
    */
-  forget(agent: AgentAddress): Promise<void> {
+  async forget(agent: AgentAddress): Promise<void> {
+    await this.#internals.beforeForget?.(agent);
     return forget(this.#internals, agent);
   }
 

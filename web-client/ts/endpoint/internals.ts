@@ -54,6 +54,8 @@ export class EndpointInternals {
   readonly conversationCache: ConversationCache | undefined;
   /** Keeps the sealing key in the store. Set once a page has opened a user's device. */
   sealingKey: SealingKeyKeeper | undefined;
+  /** Runs before the app forgets a conversation, and can prevent that. Set by an agent that hands over records. */
+  beforeForget: ((agent: AgentAddress) => Promise<void>) | undefined;
 
   /** The functions that cancel the running timers of `startTimer`. `undefined` once the endpoint has ended. */
   #timers: Set<() => void> | undefined = new Set();

@@ -8,6 +8,7 @@ import type { CompletenessStatement, VerifiedExport } from "./verify.js";
 import { devicesFinding } from "./devices_finding.js";
 import { rankFindings, selectListedMessages } from "./concern_ranking.js";
 import { type FileMatchResult, filesFinding } from "./attachment_matching.js";
+import { inactiveMembers } from "./inactive_signers.js";
 import type { Mark, ReportedMessage } from "./report_messages.js";
 import { findLookalikes, formatNames } from "./member_names.js";
 import {
@@ -115,7 +116,9 @@ function completenessFinding(result: VerifiedExport): Finding {
   }
   if (completeness.length === 0) {
     const details = [
-      "No one has signed to confirm where this file ends. It may be a bare history (the messages without an export's header and ending), or someone may have removed the header, the ending and the last messages.",
+      inactiveMembers(result).length > 0
+        ? "No member who is still active has signed to confirm where this file ends."
+        : "No one has signed to confirm where this file ends. It may be a bare history (the messages without an export's header and ending), or someone may have removed the header, the ending and the last messages.",
     ];
     return { ...asked, support: "none", concerns: ["open-end"], answer: "Not proven", details };
   }
@@ -134,7 +137,7 @@ function completenessFinding(result: VerifiedExport): Finding {
     );
   if (absent.length > 0)
     details.push(
-      `There is no confirmation from ${formatNames(absent, members)}. They may have been offline, may not have been asked, or may have been left out because they have more messages.`,
+      `There is no confirmation from ${formatNames(absent, members)}. They may have been offline or no longer active, may not have been asked, or may have been left out because they have more messages.`,
     );
   const waiting = completeness.filter(hasPendingPosts);
   if (waiting.length > 0) {

@@ -33,6 +33,7 @@ function resultOf(posts) {
     existedBefore: TIME,
     members,
     anchors: [],
+    coverage: [],
     states: members.map(({ agent }) => ({ agent, state: "active" })),
     completeness: ["ben", "ann"].map((name) => wordOf(name, posts.length)),
     posts: posts.map(([author, text, context], position) => ({
@@ -68,6 +69,8 @@ const FILE = {
 const PHOTO = ["ben", [{ type: "data", value: { ...FILE, key: "A".repeat(43) } }]];
 const YES = ["ann", "Yes", { after: hash(1) }];
 const CROSSED = ["ann", "Yes"];
+const ASK_RETIRED =
+  "The device of ben was retired on 21 October 2026, 12:00:00 UTC. A member may just have been offline, but messages could be missing. Ask ben for their export.";
 const COMPLETE = "Complete as of 21 October 2026, 12:00:00 UTC.";
 const ASK_ANN = "Later messages may be missing. Ask ann for their export.";
 const WARNED = "Do not rely on this file until you have read the warnings in this report.";
@@ -124,8 +127,8 @@ for (const [name, posts, change, status, advice] of [
     [COMPLETE, WARNED_OF_YES],
   ],
   ["has a warning and lacks a confirmation", [OFFER, CHEATED], ANN_SILENT, 5, [ASK_ANN, WARNED_OF_YES]],
-  ["has a retired signer", [OFFER, YES], BEN_RETIRED, 5, [COMPLETE, WARNED]],
-  ["has a warning on a message and a retired signer", [OFFER, CHEATED], BEN_RETIRED, 5, [COMPLETE, WARNED]],
+  ["has a retired signer", [OFFER, YES], BEN_RETIRED, 5, [ASK_RETIRED, WARNED_OF_YES.replace("2", "1")]],
+  ["has a warning on a message and a retired signer", [OFFER, CHEATED], BEN_RETIRED, 5, [ASK_RETIRED, WARNED]],
   ["has no date", [OFFER, YES], { existedBefore: undefined }, 5, [COMPLETE, WARNED]],
 ]) {
   test(`the exit status and advice are correct for an export that ${name}`, () => {
@@ -143,7 +146,6 @@ test("a missing completeness confirmation is reported first, whatever other warn
   for (const [posts, change] of [
     [[CYRILLIC]],
     [[OFFER, CHEATED]],
-    [[OFFER], BEN_RETIRED],
     [[OFFER], { completeness: [wordOf("ben", 1, 1)] }],
   ]) {
     const { headline, findings } = report(posts, { completeness: [wordOf("ben", posts.length)], ...change });
@@ -204,7 +206,10 @@ for (const [name, noise] of Object.entries({
 test("formatReport() lists messages in order, labels notes and warnings, and ends with the verdict", () => {
   const [box, , ...rest] = formatReport(report([OFFER, CROSSED, CYRILLIC], BEN_RETIRED)).split("\n\n");
   assert.equal(box.split("\n").length, 3);
-  assert.match(rest[0], /^Message 1, from ben:.*Warning: The author's device was retired, or their name suspended/s);
+  assert.match(
+    rest[0],
+    /^Message 1, from ben:.*Warning: The device of ben was retired .* someone else may have written it/s,
+  );
   assert.match(rest[1], /^Message 2, from ann:\n {2}\| Yes\n {2}Note: Written without seeing message 1\./);
   assert.match(rest[2], /^Message 3, from ben:.*Warning: Contains look-alike letters/s);
   assert.equal(rest.at(-1), `Verdict: has-warnings\n${box}`);

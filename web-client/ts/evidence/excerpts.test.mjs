@@ -55,6 +55,7 @@ function excerptOf(history, from, to = history.length - 1, members = [SHOP, ANN]
     existedBefore: TIME,
     members,
     anchors: [],
+    coverage: [],
     completeness: [],
     states: members.map(({ agent }) => ({ agent, state: "active" })),
     posts: history.slice(from, to + 1).map((post, position) => ({ ...post, position })),

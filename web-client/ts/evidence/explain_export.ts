@@ -9,6 +9,8 @@ import { findingConcerns, concernsText } from "./concern_ranking.js";
 import { type FileMatchResult, type ReportedFile, emptyFileMatching } from "./attachment_matching.js";
 import type { Concern, Finding } from "./finding_types.js";
 import { buildFindings } from "./build_findings.js";
+import { withCountedSignatures } from "./inactive_signers.js";
+import { retirementTexts } from "./signer_states.js";
 import { cautionText, completenessText, signedBySentences } from "./report_headline.js";
 import { type ReportedMessage, buildReportMessages } from "./report_messages.js";
 import { formatNames } from "./member_names.js";
@@ -94,7 +96,7 @@ const PROBLEMS: Record<ExportProblem | "padded", readonly [headline: string, sum
   ],
   "foreign-timestamp": [
     "This file's timestamp does not belong to it",
-    "The timestamp was changed or copied from another file, or the file was changed after the server timestamped it.",
+    "A timestamp was changed or copied from another file, or the file was changed after the server timestamped it.",
   ],
   "out-of-order": ["Parts of this file were removed or moved", "One line does not follow from the line before it."],
   altered: ["This file was changed", "Its content does not match what was signed."],
@@ -105,7 +107,7 @@ const CAVEAT = "Only the server vouches for the names.";
 const LIMITS = [
   "Who is behind a name. One party can use several names. A name belongs to whichever person or program holds its key, and the server's operator can issue any name.",
   "That a message is true, or that the others read it or agree with it. Their software signs and stores messages automatically.",
-  "When each message was written. The time shown with a message is only its author's claim.",
+  "When each message was written. A message's date is only its author's claim, and the server proves only a time by which it was signed.",
   "That no key was stolen. A file cannot show whether a device was retired after the file was timestamped.",
   "What was said later, or in other conversations.",
 ];
@@ -143,7 +145,10 @@ function buildAdvice(
     messages,
     concerns.filter((concern) => severityOf([concern]) === "warning"),
   );
-  return [completenessText(result), ...(caution === undefined ? [] : [caution])];
+  return [
+    [...retirementTexts(result), completenessText(result)].join(" "),
+    ...(caution === undefined ? [] : [caution]),
+  ];
 }
 
 function formatFailureDetail(line: number, reason: string): string {
@@ -170,11 +175,12 @@ export function explainMissingKey(): Explanation {
 }
 
 export function explainExport(
-  result: ExportVerification,
+  verification: ExportVerification,
   isKeyTrusted: boolean,
   repairs: Iterable<RepairKind> = [],
-  matching: FileMatchResult = emptyFileMatching(result.posts),
+  matching: FileMatchResult = emptyFileMatching(verification.posts),
 ): Explanation {
+  const result = withCountedSignatures(verification);
   const messages = buildReportMessages(result, matching.files);
   const remarks = repairRemarks(repairs);
   if (!result.signaturesValid) {

@@ -12,6 +12,7 @@ export type Concern =
   | PostMark["kind"]
   | "left-out"
   | "date"
+  | "earlier-date"
   | "unchecked-file"
   | "unsent-file"
   | "wrong-file"

@@ -1,6 +1,6 @@
 /**
- * Decides whether a program can act on a post, for example by charging a card. A post's marks are not enough,
- * because a retirement is a finding on the whole file. Nothing here performs I/O.
+ * Decides whether a program can act on a post, for example by charging a card. A post's marks are not enough, because
+ * the timestamp and the server's key concern the whole file. Nothing here performs I/O.
  */
 import { findingConcerns } from "./concern_ranking.js";
 import type { Concern } from "./finding_types.js";
@@ -12,21 +12,16 @@ export type Objection = Concern | "failed";
 
 /**
  * Returns the reasons not to rely on the post at `index`, counted from the file's first post. There are none if the
- * file was checked with a trusted key, its timestamp lists the post's author as active, and the post has no warning.
+ * file was checked with a trusted key, it has a timestamp, and the post has no warning.
  */
 export function postObjections({ verdict, result, messages }: Report, index: number): Objection[] {
-  const post = result?.posts[index];
   const message = messages[index];
-  if (!result?.signaturesValid || post === undefined || message === undefined) return ["failed"];
+  if (!result?.signaturesValid || message === undefined) return ["failed"];
   const objections: Objection[] = message.marks.filter(({ isWarning }) => isWarning).map(({ kind }) => kind);
-  const isActive = result.states.some(({ agent, state }) => agent === post.author && state === "active");
-  if (!isActive) objections.unshift(result.existedBefore === undefined ? "undated" : "inactive-signer");
+  if (result.existedBefore === undefined) objections.unshift("undated");
   if (verdict === "key-unchecked") objections.unshift("unchecked-server");
   return objections;
 }
-
-/** Returns whether a program can act on the post at `index`. See {@link postObjections}. */
-export const isPostReliable = (report: Report, index: number): boolean => postObjections(report, index).length === 0;
 
 /** Returns the kinds of warning anywhere in a file, each once. Notes and an unconfirmed ending are not warnings. */
 export function fileWarnings({ verdict, findings }: Report): Objection[] {

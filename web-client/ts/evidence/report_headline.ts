@@ -73,6 +73,7 @@ export function signedBySentences(result: VerifiedExport, isKeyTrusted: boolean)
   if (witnesses.length === 0 && vouchers.length === authors.length)
     return [`These ${posts.length} messages, in this order, are signed ${by} ${authorNames}`];
   const signed = `These ${posts.length} messages are signed ${byAuthors(authors.length === 1 ? "their author" : "their authors")}`;
+  if (vouchers.length === 0) return [signed];
   return [signed, `Their order is vouched for ${by} ${memberNamesText(vouchers, result)}`];
 }
 

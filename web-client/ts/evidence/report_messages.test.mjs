@@ -21,7 +21,7 @@ function report(...posts) {
     signaturesValid: true,
     fromFirstPost: true,
     states: [],
-    completeness: [{ agent: "agent:ida", posts: 1, time: "2026-10-21T11:00:00Z" }],
+    coverage: [],
     existedBefore: "2026-10-21T12:00:00Z",
     members: [{ agent: "agent:bob", issuedAt: "2026-10-01T00:00:00Z" }],
     posts: posts.map(([author, ...content], position) => ({
@@ -125,16 +125,19 @@ const MINUTE = 60_000;
 const dated = (author, minutesAgo, after) => [author, text("Hi"), context(after, { at: NOW - minutesAgo * MINUTE })];
 const dateMarks = (...posts) => report(...posts).map(({ marks }) => marks.find(({ topic }) => topic === "dates")?.text);
 
-test("a reply dated before the post that it follows puts the same date mark on both posts", () => {
-  const [question, answer] = dateMarks(dated("eve", 0, null), dated("bob", 3 * 24 * 60, 1));
-  assert.match(answer, /^Message 2 follows message 1, but has an earlier date\. .* does not show which\.$/);
-  assert.equal(question, answer);
+test("a reply dated before the post that it follows gets a note, and leaves that post unmarked", () => {
+  const [question, answer] = report(dated("eve", 0, null), dated("bob", 3 * 24 * 60, 1));
+  assert.partialDeepStrictEqual(answer.marks, [{ kind: "earlier-date", isWarning: false }]);
+  assert.match(
+    answer.marks[0].text,
+    /^Message 2 follows message 1, but has an earlier date\. .* does not show which\.$/,
+  );
+  assert.deepEqual(question.marks, []);
 });
 
 test("a date contradicted by the server or by its own author does not mark the other member's post", () => {
   const whichOf = (...posts) => dateMarks(...posts).map(Boolean);
   assert.deepEqual(whichOf(dated("eve", -60, null), dated("bob", 1, 1)), [true, false]);
-  assert.deepEqual(whichOf(dated("ida", 0, null), dated("bob", 61, 1)), [true, false], "she confirmed an hour ago");
   assert.deepEqual(whichOf(dated("bob", 9, null), dated("eve", 8, 1), dated("bob", 60, 2)), [false, false, true]);
 });
 

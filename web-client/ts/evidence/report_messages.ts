@@ -6,15 +6,17 @@
  * never states as fact that an author saw a post.
  */
 import { type DisplayPart, formatTime } from "../rules/content/text.js";
-import { type AuthorState, buildPostDisplay, readContentCached } from "../rules/display/display.js";
+import { buildPostDisplay, readContentCached } from "../rules/display/display.js";
 import { isNoteMarkKind } from "../rules/display/informational_post_marks.js";
 import { referencedIndexes } from "../rules/display/post_order_warnings.js";
 import { Transcript } from "../rules/display/transcript.js";
 import type { SpoofingKind } from "../rules/content/spoofed_text.js";
 import type { MarkReason, PostMark, Quotation } from "../rules/display/types.js";
-import type { AgentAddress, HistoryEntry, Post } from "../rules/types.js";
+import type { AgentAddress, HistoryEntry } from "../rules/types.js";
 import type { ExportVerification } from "./verify.js";
-import { type PostWithPredecessors, dateWarnings } from "./date_warnings.js";
+import { type PostWithPredecessors, dateMarks } from "./date_marks.js";
+import { uncoveredAuthorState } from "./inactive_signers.js";
+import { uncoveredPostText } from "./signer_states.js";
 import type { ReportedFile } from "./attachment_matching.js";
 import { formatNames } from "./member_names.js";
 
@@ -25,7 +27,9 @@ export interface Mark {
    * reply without a context. These appear only in reports:
    *
    * - `left-out`: the message may answer one that precedes the excerpt.
-   * - `date`: the message's date contradicts another date.
+   * - `inactive-signer`: the author is no longer active, and the file does not prove that the message is older.
+   * - `date`: the server's clock or the author's previous message contradicts the message's date.
+   * - `earlier-date`: the message is dated before one that it follows.
    * - `unchecked-file`: an attached file was not compared with a supplied one.
    * - `unsent-file`: the message refers to a supplied file, but the members could not have downloaded it.
    *
@@ -33,14 +37,21 @@ export interface Mark {
    *
    * @beta
    */
-  readonly kind: PostMark["kind"] | "left-out" | "date" | "unchecked-file" | "unsent-file";
+  readonly kind:
+    | PostMark["kind"]
+    | "left-out"
+    | "inactive-signer"
+    | "date"
+    | "earlier-date"
+    | "unchecked-file"
+    | "unsent-file";
   /**
    * Whether the mark is a warning. If not, it is a *note*, which affects neither the verdict nor the exit status. Do
    * not display a note as a warning.
    */
   readonly isWarning: boolean;
   /** The subject of the report's finding under which this warning or note is listed. */
-  readonly topic: "order" | "dates" | "wording" | "files";
+  readonly topic: "states" | "order" | "dates" | "wording" | "files";
   /** An explanation in complete sentences. It never quotes the post. */
   readonly text: string;
 }
@@ -51,13 +62,15 @@ export interface ReportedMessage {
   readonly number: number;
   /** The author's name or, if the author is a device, its user. */
   readonly author: string;
-  /** Whether the author was retired or suspended when the server timestamped the file. */
+  /** Whether the message has the mark `inactive-signer` because its author was retired or suspended. */
   readonly isRetired: boolean;
   /**
    * A sentence giving the time at which the author claims to have written the post, or `undefined` if the post has no
    * context part, which is where that time is recorded.
    */
   readonly claimedTime: string | undefined;
+  /** A sentence giving the time by which the server proves that the post was signed, if a checkpoint dates it. */
+  readonly provenTime: string | undefined;
   /** The earlier message that this one replies to: its number, a title that identifies it, and its quoted text. */
   readonly repliesTo:
     | { readonly number: number | undefined; readonly title: string; readonly text: string }
@@ -161,12 +174,10 @@ export function buildReportMessages(
   const isCut = result.signaturesValid && !result.fromFirstPost;
   const transcript = new Transcript(isCut).update(posts);
   const nameOf = (agent: AgentAddress): string => formatNames([{ agent }], members);
-  const retired = (result.signaturesValid ? result.states : []).filter(
-    ({ state }) => state === "retired" || state === "suspended",
-  );
-  const stateOf = ({ author }: Post): AuthorState =>
-    retired.some(({ agent }) => agent === author) ? "retired" : "active";
-  const dates = dateWarnings(
+  const namesOf = (signers: HistoryEntry["actionSigners"]): string =>
+    signers.length > 0 ? formatNames(signers, members) : "no active member";
+  const coverage = result.signaturesValid ? result.coverage : [];
+  const dates = dateMarks(
     posts.map((post) => toDatedPost(post, transcript)),
     result,
   );
@@ -175,7 +186,7 @@ export function buildReportMessages(
     fileMarks.set(file.message, [...(fileMarks.get(file.message) ?? []), fileMark(file)]);
   const firstReply = posts.findIndex(({ author }) => author !== posts[0]?.author);
   return posts.map((post, index) => {
-    const { parts, at, quotation, isRetired, ...display } = buildPostDisplay(transcript, index, stateOf);
+    const { parts, at, quotation, ...display } = buildPostDisplay(transcript, index, () => "active");
     const number = post.position + 1;
     const author = nameOf(post.author);
     const isBeforeFirstReply = firstReply < 0 || index < firstReply;
@@ -192,17 +203,21 @@ export function buildReportMessages(
     );
     if (isReplyAcrossCut || (isCut && isBeforeFirstReply)) marks.push(createMark("left-out", "order", LEFT_OUT));
     const date = dates.get(post.position);
-    if (date !== undefined) marks.push(createMark("date", "dates", date));
+    if (date !== undefined) marks.push(createMark(date.kind, "dates", date.text));
+    const inactive = uncoveredAuthorState(result, index);
+    if (inactive) marks.push(createMark("inactive-signer", "states", uncoveredPostText(inactive, author)));
+    const signedBefore = coverage[index]?.signedBefore;
     marks.push(...(fileMarks.get(number) ?? []));
     return {
       number,
       author,
-      isRetired,
+      isRetired: inactive?.state === "retired" || inactive?.state === "suspended",
       claimedTime: at === undefined ? undefined : `Dated ${formatTime(at)} by its author (not proven).`,
+      provenTime: signedBefore && `Signed no later than ${formatTime(signedBefore)}, by the server's clock.`,
       repliesTo: typeof quotation === "object" ? formatQuotation(quotation, nameOf(quotation.author)) : undefined,
       parts,
       marks,
-      signers: `Signed by ${formatNames(post.actionSigners, members)}. Stored by ${formatNames(post.durabilitySigners, members)}.`,
+      signers: `Signed by ${namesOf(post.actionSigners)}. Stored by ${namesOf(post.durabilitySigners)}.`,
     };
   });
 }

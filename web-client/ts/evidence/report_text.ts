@@ -2,10 +2,6 @@
 import type { ReportedMessage } from "./report_messages.js";
 import type { Report } from "./report.js";
 
-/** The warning on a message whose `isRetired` is set. */
-export const RETIRED_WARNING =
-  "The author's device was retired, or their name suspended, before the server timestamped this file.";
-
 /** Splits a member's text into lines and prefixes each with a bar, so that it cannot pose as a line of the report. */
 const quoteLines = (text: string): string[] => text.split(/\r?\n/).map((line) => `| ${collapseWhitespace(line)}`);
 
@@ -20,8 +16,8 @@ function collapseWhitespace(line: string): string {
 function messageText({
   number,
   author,
-  isRetired,
   claimedTime,
+  provenTime,
   repliesTo,
   parts,
   marks,
@@ -32,11 +28,10 @@ function messageText({
     ...parts.flatMap(({ text }) => quoteLines(text)),
     ...(repliesTo === undefined ? [] : [`${repliesTo.title}:`, ...quoteLines(repliesTo.text)]),
     ...marks.map(({ isWarning, text }) => `${isWarning ? "Warning" : "Note"}: ${text}`),
-    ...(isRetired ? [`Warning: ${RETIRED_WARNING}`] : []),
     ...parts
       .flatMap((part) => (part.kind === "file" ? part.file.sha256 : []))
       .map((sha256, index) => `File ${index + 1}, SHA-256 ${sha256}`),
-    [claimedTime, signers].filter(Boolean).join(" "),
+    [claimedTime, provenTime, signers].filter(Boolean).join(" "),
   ].join("\n  ");
 }
 

@@ -3,7 +3,7 @@
  * agree.
  */
 import type { AgentAddress } from "../rules/types.js";
-import { TIME_GAP_MS_MAX } from "./date_warnings.js";
+import { TIME_GAP_MS_MAX } from "./date_marks.js";
 import type { CompletenessStatement, VerifiedExport } from "./verify.js";
 
 /**

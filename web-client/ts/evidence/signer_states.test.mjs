@@ -10,8 +10,16 @@ const TIME = "2027-01-02T03:04:05Z";
 const ACTIVE = { state: "active", since: null };
 const members = ["ann", "bob"].map((name) => ({ agent: `agent:${name}`, agentId: name }));
 
-const findingFor = (states) =>
-  signerStatesFinding({ members, existedBefore: TIME, states: signerStates(members, { states, time: TIME }) })[0];
+/** Returns the finding for a file with a post by each member, which the checkpoints cover for the `covered` members. */
+const findingFor = (states, covered = []) =>
+  signerStatesFinding({
+    signaturesValid: true,
+    members,
+    existedBefore: TIME,
+    states: signerStates(members, { states, time: TIME }),
+    posts: members.map(({ agent }) => ({ author: agent })),
+    coverage: members.map(() => ({ signers: covered })),
+  })[0];
 
 test("the report fully confirms the signers if all are active, whatever the state of non-signers", () => {
   assert.equal(findingFor({ ann: ACTIVE, bob: ACTIVE, eve: { state: "retired", since: TIME } }).support, "full");
@@ -29,6 +37,19 @@ test("the signer finding names a signer that is not active and gives the reason"
     assert.match(answer, /^Not proven for bob/);
     assert.match(details[1], reason);
   }
+});
+
+test("a signer that is no longer active is no warning if its posts are covered, unless the timestamp omits it", () => {
+  const concernsFor = (bob, covered) => findingFor({ ann: ACTIVE, bob }, [covered]).concerns;
+  for (const bob of [
+    { state: "retired", since: TIME },
+    { state: "suspended", since: null },
+    { state: "unknown", since: null },
+  ]) {
+    assert.deepEqual(concernsFor(bob, "agent:bob"), ["open-end"]);
+    assert.deepEqual(concernsFor(bob, "agent:ann"), ["inactive-signer"]);
+  }
+  assert.deepEqual(concernsFor(undefined, "agent:bob"), ["inactive-signer"]);
 });
 
 test("a malformed signer state is treated as missing instead of throwing", () => {

@@ -13,13 +13,14 @@ import {
   type CompletedReanchor,
   toHistoryEntry,
   genesisAnchorEntry,
-  HEADER_VERSIONS,
+  isExcerptVersion,
   type SignedHeadLine,
   type Member,
   type Members,
   readDescriptor,
   type TimestampLine,
 } from "../rules/evidence/history_lines.js";
+import { CoverageCollector, type PostCoverage } from "./checkpoint_coverage.js";
 import { isDeviceOf } from "../rules/users/principal.js";
 import { keyJson } from "../rules/evidence/registry_key.js";
 import { type SignerState, signerStates } from "../rules/evidence/signer_states.js";
@@ -90,7 +91,8 @@ export interface CompletenessStatement {
  * - `out-of-order`: a line was removed, repeated or moved.
  * - `cut`: the file ends in the middle of a line, or before the ending that its header promises.
  * - `posts-removed`: a member signed for more posts than the file contains.
- * - `foreign-ending`, `foreign-timestamp`: the ending or timestamp line is forged, or was created for another file.
+ * - `foreign-ending`, `foreign-timestamp`: the ending, the timestamp or a checkpoint is forged, or was created for
+ *   another file.
  */
 export type ExportProblem =
   | "malformed"
@@ -155,10 +157,12 @@ export interface VerifiedExport extends VerifiedContents {
    */
   readonly existedBefore: string | undefined;
   /**
-   * Each member's state at the time `existedBefore`. **Unless a member is `active`, a thief may have signed with its
-   * key after it was retired.** Empty if the file has no timestamp.
+   * Each member's state at the time `existedBefore`. **Unless a member is `active`, a thief may have made any of its
+   * signatures that `coverage` does not list.** Empty if the file has no timestamp.
    */
   readonly states: readonly SignerState[];
+  /** What the file's checkpoints prove about each of `posts`, at the same index. */
+  readonly coverage: readonly PostCoverage[];
 }
 
 /** The result for a file with an invalid line. It includes the verified contents before that line. */
@@ -243,7 +247,7 @@ export async function verify(
         start = end + 1;
         const rejection = verifier.verify_line(line);
         if (rejection !== undefined) return reject(rejection);
-        found.addLine(line);
+        found.addLine(line, () => verifier.dated_records());
         // In a file with a header, the second line lists the members, so their users can now be resolved.
         if (progress.lines === 1) await found.resolveUsers();
         progress.lines += 1;
@@ -286,9 +290,11 @@ class ExportCollector {
   readonly #anchors: AnchorEntry[] = [];
   readonly #complete: CompletenessStatement[] = [];
   #timestamp: TimestampLine | undefined;
+  readonly #coverage = new CoverageCollector();
   readonly #utf8 = new TextDecoder();
 
-  addLine(bytes: Uint8Array): void {
+  /** Adds a verified line. If it is a checkpoint, `datedRecords` returns the records that it dates. */
+  addLine(bytes: Uint8Array, datedRecords: () => Uint32Array): void {
     const line = this.#utf8.decode(bytes);
     const item = JSON.parse(line) as
       | CertifiedRecord
@@ -298,7 +304,7 @@ class ExportCollector {
       | { readonly kind: "export_header"; readonly version: number; readonly users?: readonly string[] };
     if (item.kind === "export_header") {
       this.#userIds = item.users ?? [];
-      this.#hasExcerptHeader = item.version === HEADER_VERSIONS.excerpt;
+      this.#hasExcerptHeader = isExcerptVersion(item.version);
       return;
     }
     if (this.#conversationId === undefined) {
@@ -307,8 +313,9 @@ class ExportCollector {
       this.#members = members;
       return;
     }
-    if (item.kind === "export_timestamp") {
-      this.#timestamp = item;
+    if ("states" in item) {
+      if (item.kind === "export_timestamp") this.#timestamp = item;
+      else this.#coverage.add(item, this.#members.values(), datedRecords());
       return;
     }
     if ("member" in item) {
@@ -367,6 +374,7 @@ class ExportCollector {
       completeness: this.#complete,
       existedBefore: this.#timestamp?.time,
       states: signerStates(this.#members.values(), this.#timestamp),
+      coverage: this.posts.map((_, index) => this.#coverage.at(index)),
     };
   }
 }

@@ -3,12 +3,25 @@
  * that only TypeScript code uses.
  */
 import type { Database, Databases, TransactionCallback, RowKey, RowLookup, TableRow } from "./host.js";
-import { rowAt } from "./row_lookups.js";
+import { rowAt, rowsWithPrefix } from "./row_lookups.js";
+
+const DELETE_BATCH_ROWS = 512;
 
 export async function readRows(database: Database, lookup: RowLookup): Promise<readonly TableRow[]> {
   let rows: readonly TableRow[] = [];
   await database.transact(false, [lookup[0]], [lookup], ([found = []]) => void (rows = found));
   return rows;
+}
+
+/** Deletes all rows whose key starts with `prefix`, in as many transactions as that takes. */
+export async function deleteRowsWithPrefix(database: Database, table: string, prefix: RowKey): Promise<void> {
+  const page = rowsWithPrefix(table, prefix, DELETE_BATCH_ROWS);
+  for (let deleted = DELETE_BATCH_ROWS; deleted === DELETE_BATCH_ROWS; ) {
+    await database.transact(true, [table], [page], ([rows = []]) => {
+      deleted = rows.length;
+      return rows.map(([key]) => [table, key, undefined]);
+    });
+  }
 }
 
 /**

@@ -18,6 +18,7 @@ import { Broadcast } from "../rules/util/broadcast.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { nextTask } from "../time/yield.js";
 import { type EarlyReadAccess, EarlyReadServer, type OpeningListener } from "./early_read_server.js";
+import { CheckpointBacklog } from "./checkpoints/rules/backlog.js";
 import { StorageUseMonitor } from "./storage_use.js";
 
 /**
@@ -47,6 +48,10 @@ export class EventHub {
   readonly wantsEarlyReads: () => boolean;
   /** Called when the set of topics that need a push subscription may have changed. Set by `PushReconciler`. */
   topicsChanged: () => void = () => undefined;
+  /** The conversations that need a checkpoint. The wasm module reports the first ones while it is still opening. */
+  readonly checkpoints = new CheckpointBacklog();
+  /** Called when a checkpoint may have become due or possible. Set by `Checkpointer`. */
+  checkpointsDue: () => void = () => undefined;
   /** Present in a Durable Object, whose engine loads conversations on demand. */
   readonly #lazy: StorageHost["lazy"];
   #connection: ConnectionEvent | undefined;
@@ -71,6 +76,10 @@ export class EventHub {
   /** Whether anything listens for `ViewEvent`s. The wasm module produces none otherwise. */
   get hasViews(): boolean {
     return this.viewListeners.size > 0;
+  }
+
+  get isOnline(): boolean {
+    return this.#connection?.state === "online";
   }
 
   onStoreReadable(name: string, posts: EarlyReadAccess["posts"], database: Database, handle: EarlyReadHandle): void {
@@ -105,6 +114,7 @@ export class EventHub {
 
   onOnline(): void {
     this.#emitConnection("online");
+    this.checkpointsDue();
   }
 
   onOffline(detail: string, retryInMs: number): void {
@@ -113,6 +123,11 @@ export class EventHub {
 
   onRetired(): void {
     this.#emitConnection("offline", { reason: "retired", detail: "this device is retired" });
+  }
+
+  onHistoryLength(address: Address, posts: number, hasGrown: boolean): void {
+    this.checkpoints.onLength(address, posts, hasGrown);
+    this.checkpointsDue();
   }
 
   onDeliveriesAvailable(): void {

@@ -7,7 +7,7 @@ import { whenSettled } from "../rules/util/when_settled.js";
 import type { EndpointHandle } from "../conclave_web_client.js";
 import { deserializeError } from "../wasm/core_errors.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
-import type { SentPost } from "../rules/types.js";
+import type { Address, SentPost } from "../rules/types.js";
 import type { UserActivityKind } from "../rules/users/activity_report_throttle.js";
 import type { Database, StorageHost } from "../hosts/host.js";
 import { loadStoreCore } from "../hosts/load_core.js";
@@ -42,7 +42,8 @@ import type { PublishRefusals } from "./publish_refusals.js";
 import { RetirementSendGate } from "./retirement_send_gate.js";
 import { waitUntilSettled } from "./wait_until_settled.js";
 import { checkTopicsForMissedEnvelopes } from "./missed_message_sweep.js";
-import { fetchTimestamp } from "./fetch_export_timestamp.js";
+import { Checkpointer } from "./checkpoints/checkpointer.js";
+import { fetchTimestamp } from "./registry_timestamps.js";
 import { storeSealingKey } from "./sealing_rows.js";
 import type { EndpointSettings } from "./settings.js";
 
@@ -62,6 +63,7 @@ interface OperationContext {
   readonly connection: Connection;
   readonly transport: CoreTransport;
   readonly push: PushReconciler;
+  readonly checkpoints: Checkpointer;
   readonly gate: RetirementSendGate;
   /** Reports to the Registry when this device is in use. `undefined` unless the agent is a user's device. */
   readonly reports: ActivityReporter | undefined;
@@ -88,6 +90,7 @@ export function defineOperation<Args extends unknown[], Result, Context = Operat
 
 export const toFlag = (value: unknown): boolean => value === true;
 export const toStrings = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
+export const toAddress = String as (value: unknown) => Address;
 const stringOrNull = (value: unknown): string | null => (typeof value === "string" ? value : null);
 const toActivity = (value: unknown): UserActivityKind =>
   value === "look" || value === "write" || value === "start" ? value : "leave";
@@ -166,8 +169,12 @@ export const OPERATIONS = {
     await host.confirmOwnership?.(store);
     return handle.sign_head(id, memberMask, sinceMs);
   }),
-  timestamp: defineOperation([String, toStrings], ({ handle, connection, signal }, sha256, agentIds) =>
-    fetchTimestamp(connection, sha256, agentIds, (line) => handle.is_trusted_timestamp(line), signal),
+  timestamp: defineOperation([String, toStrings], fetchTimestamp),
+  checkpoint: defineOperation([toAddress, Number], ({ checkpoints, signal }, address, posts) =>
+    checkpoints.catchUp(address, posts, signal),
+  ),
+  checkpointLines: defineOperation([toAddress, Number, Number], ({ checkpoints }, ...range) =>
+    checkpoints.lines(...range),
   ),
   invitations: defineOperation([], ({ handle }) => handle.invitations()),
   contacts: defineOperation([], ({ handle }) => handle.contacts()),
@@ -177,12 +184,13 @@ export const OPERATIONS = {
     await handle.apply_consent_choice(chosen, address);
     events.onStoreChange({ kind: "contacts" });
   }),
-  forget: defineOperation([String, toFlag], async ({ handle, events }, address, bars) => {
+  forget: defineOperation([toAddress, toFlag], async ({ handle, events, checkpoints }, address, bars) => {
+    const deleteRows = () => Promise.all([deleteArrivalTimes(handle.database(), address), checkpoints.forget(address)]);
     // The engine resumes an interrupted deletion, but nothing would resume this one, so it also runs first.
-    await deleteArrivalTimes(handle.database(), address);
+    await deleteRows();
     await handle.forget(address, bars);
     events.onStoreChange({ kind: "contacts" });
-    await deleteArrivalTimes(handle.database(), address);
+    await deleteRows();
   }),
   peerTopics: defineOperation([String], ({ handle }, address) => handle.peer_topics(address)),
   conversations: defineOperation([], ({ handle }) => handle.conversations()),
@@ -277,15 +285,14 @@ export async function openLocalEndpoint(
   const ending = new AbortController();
   const ended = ending.signal;
   void events.ended.promise.then(() => ending.abort());
-  const reports =
-    principalId === undefined
-      ? undefined
-      : new ActivityReporter(transport.connection, linkedController(retired, ended).signal);
+  const stopped = linkedController(retired, ended).signal;
+  const reports = principalId === undefined ? undefined : new ActivityReporter(transport.connection, stopped);
   transport.onNewInstance = () => reports?.recordActivity("restore");
   const endpoint = new LocalEndpoint({
     handle,
     events,
     push,
+    checkpoints: new Checkpointer(handle, transport.connection, events, stopped),
     gate: new RetirementSendGate(),
     reports,
     transport,
@@ -472,14 +479,14 @@ async function awaitDelivery(
 
 /**
  * Resolves once the engine has sent everything or the agent is retired. When closing (`isClosing`), it also gives up if
- * the endpoint is offline, and otherwise brings the push subscriptions up to date.
+ * the endpoint is offline, and otherwise brings the push subscriptions and the checkpoints up to date.
  *
  * When retiring, it always waits until the engine's sends are stored. It does not wait for messages held back by a
  * recovery, and waits only `LIMIT_WAIT_MS` for those held up by a limit, because either can last for a day or more.
  * It then resolves with whether any messages are still held back.
  */
 async function drain(
-  { handle, events, push, retired, signal }: OperationContext,
+  { handle, events, push, checkpoints, retired, signal }: OperationContext,
   isClosing: boolean,
 ): Promise<boolean> {
   const isOffline = () => events.live.state().connection.state === "offline";
@@ -491,6 +498,6 @@ async function drain(
     return isHeldUp ? handle.has_unstored_send() : handle.has_unsent_work(false);
   };
   while (!shouldGiveUp() && (await hasWork())) await sleep(DRAIN_POLL_MS);
-  if (isClosing && !shouldGiveUp()) await push.flush();
+  if (isClosing && !shouldGiveUp()) await Promise.all([push.flush(), checkpoints.flush()]);
   return !isClosing && !shouldGiveUp() && handle.has_unsent_work(true);
 }

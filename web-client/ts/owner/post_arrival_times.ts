@@ -4,12 +4,11 @@
  * own date is only its author's claim.
  */
 import type { Database } from "../hosts/host.js";
-import { rowAt, rowsWithPrefix } from "../hosts/row_lookups.js";
+import { deleteRowsWithPrefix } from "../hosts/row_access.js";
+import { rowAt } from "../hosts/row_lookups.js";
 import type { PendingMembers } from "../rules/events.js";
 import type { RawPendingMembers } from "../wasm/result_types.js";
 import { TABLE, rowText } from "./key_value_row_store.js";
-
-const DELETE_BATCH_ROWS = 512;
 
 /**
  * Returns the key prefix for a conversation's timestamps. A group address can be long, so only the part before the
@@ -53,12 +52,5 @@ export async function addWaitStartTime(
 }
 
 /** Deletes the stored arrival times of a direct conversation. */
-export async function deleteArrivalTimes(database: Database, address: string): Promise<void> {
-  const page = rowsWithPrefix(TABLE, keyPrefix(address), DELETE_BATCH_ROWS);
-  for (let deleted = DELETE_BATCH_ROWS; deleted === DELETE_BATCH_ROWS; ) {
-    await database.transact(true, [TABLE], [page], ([rows = []]) => {
-      deleted = rows.length;
-      return rows.map(([key]) => [TABLE, key, undefined]);
-    });
-  }
-}
+export const deleteArrivalTimes = (database: Database, address: string): Promise<void> =>
+  deleteRowsWithPrefix(database, TABLE, keyPrefix(address));

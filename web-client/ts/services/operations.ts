@@ -14,11 +14,18 @@ import type { PostPlace } from "../outbox/find_own_post.js";
 import type { AddOptions, Outbox } from "../outbox/outbox.js";
 import type { EntryState, OutboxEntry, Session } from "../outbox/rules/entries.js";
 import type { ValueEntry } from "../owner/key_value_row_store.js";
-import { type Caller, defineOperation, type OPERATIONS, toFlag, toStrings } from "../owner/local_endpoint.js";
+import {
+  type Caller,
+  defineOperation,
+  type OPERATIONS,
+  toAddress,
+  toFlag,
+  toStrings,
+} from "../owner/local_endpoint.js";
 import { OWNER_ENDED } from "../owner/raw_events.js";
 import type { FilePart } from "../rules/content/read.js";
 import { ConclaveError } from "../rules/errors.js";
-import type { Address, AgentAddress, UserAddress } from "../rules/types.js";
+import type { AgentAddress, UserAddress } from "../rules/types.js";
 import type { UnsentEntry } from "../rules/unsent_posts.js";
 import { deviceUserCacheKey } from "../rules/users/principal.js";
 import type { OwnedStore } from "../store/owned_store.js";
@@ -42,7 +49,6 @@ const define: <Args extends unknown[], Result>(
   ...definition: Parameters<typeof defineOperation<Args, Result, ServiceContext>>
 ) => (context: ServiceContext, args: Args) => Result = defineOperation;
 
-const toAddress = String as (value: unknown) => Address;
 const toAgent = String as (value: unknown) => AgentAddress;
 const toAgents = toStrings as (value: unknown) => AgentAddress[];
 const toUser = String as (value: unknown) => UserAddress;

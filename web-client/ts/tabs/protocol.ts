@@ -14,7 +14,7 @@
  * when an operation changes, or when the format of this package's entries in `Endpoint.values` does. Otherwise a tab
  * could write the new format through a store owner that has not migrated the store.
  */
-export const PROTOCOL = 22;
+export const PROTOCOL = 23;
 
 /** The maximum number of in-flight calls per tab. Watches do not count, because each view has one. */
 export const IN_FLIGHT_MAX = 1024;

@@ -110,20 +110,19 @@ describe("messages between tabs", () => {
       },
       {
         // Increment `PROTOCOL` whenever anything below changes.
-        protocol: 22,
+        protocol: 23,
         values: 6,
-        operations:
-          `acknowledge admitAddress agents arrivals card catchUp checkRegistryKey checkSendsAllowed choose choosePush
-          clearStatistics clockOffset contacts conversations createUpload doubtLogin drain findSent forget history
-          holdSends invitations isRegistered listValues load markDue name next noteActivity nudge peek peekPage
-          peerTopics preview principal principals pushRound pushServerKey pushTarget readValue registryKey retire
-          safetyNumber scrub send sendFromOutbox sendOnce settled signHead statistics storeSealingKey subscribe sweep
-          timestamp unloadAll unsubscribe unsubscribePush userId waitingFor wake writeValue`.split(/\s+/),
+        operations: `acknowledge admitAddress agents arrivals card catchUp checkRegistryKey checkSendsAllowed checkpoint
+          checkpointLines choose choosePush clearStatistics clockOffset contacts conversations createUpload doubtLogin drain
+          findSent forget history holdSends invitations isRegistered listValues load markDue name next noteActivity nudge
+          peek peekPage peerTopics preview principal principals pushRound pushServerKey pushTarget readValue registryKey
+          retire safetyNumber scrub send sendFromOutbox sendOnce settled signHead statistics storeSealingKey subscribe
+          sweep timestamp unloadAll unsubscribe unsubscribePush userId waitingFor wake writeValue`.split(/\s+/),
         services:
           `acceptDevice addUnsent checkAuthor checkMembership conversationStatus deleteUnusedFiles deliveryPosition
           deviceOf devices fetchFile findRetired flushOutbox forgetDevice forgetRemains forgetUser judgeHeld
           lastUsedDevice listUnsent lookUpMembers markErased markRead noteFiles removeFiles removeUnsent retryUnsent
-          sealFile storedDevices unsealFile updateView userOf`.split(/\s+/),
+          sealFile setAside storedDevices unsealFile updateView userOf`.split(/\s+/),
       },
     );
   });

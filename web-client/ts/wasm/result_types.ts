@@ -57,6 +57,18 @@ export interface HistorySnapshotEnd {
   readonly head: string | null;
 }
 
+/** What a conversation's next checkpoint lists. Produced by `src/endpoint/checkpoints.rs`. */
+export interface CheckpointRequest {
+  /** The ids of all members. */
+  readonly agentIds: string[];
+  /** The position that follows the last listed post. */
+  readonly end: number;
+  /** The hash for the Registry to timestamp, in base64url. */
+  readonly sha256: string;
+  /** The digests of the posts' signatures, in base64url. */
+  readonly signed: readonly string[];
+}
+
 /**
  * The signed statements of where a history ends: this agent's own `ending`, and the other members' `confirmations`.
  * Produced by `src/endpoint/export_signing.rs`.

@@ -45,8 +45,8 @@ pub enum ExportProblem {
     /// The header declares an excerpt, but the verifier was asked for a whole history.
     #[error("the file is an excerpt, but a whole history was expected")]
     UnexpectedExcerpt,
-    /// A header, confirmation, ending or timestamp line is malformed or not canonically encoded.
-    #[error("not a well-formed header, confirmation, ending or timestamp")]
+    /// A header, checkpoint, confirmation, ending or timestamp is malformed or not canonically encoded.
+    #[error("not a well-formed header, checkpoint, confirmation, ending or timestamp")]
     MalformedMetadata,
     /// The header or the timestamp has no version, or one from before the first release.
     #[error("the file's format is too old for this verifier")]
@@ -81,6 +81,9 @@ pub enum ExportProblem {
     /// The timestamp is forged, or was issued for different content.
     #[error("the Registry did not sign this timestamp for this file")]
     ForeignTimestamp,
+    /// A checkpoint is forged, or its list of signatures was changed.
+    #[error("the Registry did not sign this checkpoint")]
+    ForeignCheckpoint,
     /// An earlier line was rejected.
     #[error("an earlier line was rejected")]
     Rejected,
@@ -101,7 +104,7 @@ impl ExportProblem {
             Self::EndsWithinLine | Self::Truncated => "cut",
             Self::RecordsRemoved { .. } => "posts-removed",
             Self::ForeignEnding => "foreign-ending",
-            Self::ForeignTimestamp => "foreign-timestamp",
+            Self::ForeignTimestamp | Self::ForeignCheckpoint => "foreign-timestamp",
             Self::OutOfOrder | Self::UnexpectedExcerpt => "out-of-order",
             Self::Membership(_)
             | Self::InvalidItem(_)

@@ -1,8 +1,10 @@
-//! Encodes and parses the *cover lines* that surround an exported history: the header, the signed heads and
-//! the timestamp.
+//! Encodes and parses the *cover lines* that surround an exported history: the header, the checkpoints, the
+//! signed heads and the timestamp.
 //!
 //! They are canonical JSON, but are not values of the conversation protocol. See `docs/evidence.md` for
 //! examples.
+
+use std::ops::RangeInclusive;
 
 use conclave_crypto::timestamp::Timestamp;
 use conclave_crypto::user::UserId;
@@ -10,16 +12,17 @@ use conclave_crypto::{PublicKey, Signature, base64url, canonical_json};
 use serde_json::Value;
 
 use super::ExportProblem;
+use super::checkpoint::{CHECKPOINT_DIGESTS_MAX, Checkpoint, checkpoint_hash};
 use crate::binding::{HeadSignerRole, HeadStatement, HistoryHead, PendingPostSummary};
 
-/// The prefix of every cover line (header, signed head or timestamp). No protocol value starts with it.
+/// The prefix of every cover line. No protocol value starts with it.
 pub(super) const PREFIX: &str = r#"{"kind":"export_"#;
 
-/// The format version of a whole export's header line.
-const WHOLE_HEADER_VERSION: u64 = 4;
+/// The format versions of a header line. The even ones are for whole exports, and the odd ones for excerpts.
+const HEADER_VERSIONS: RangeInclusive<u64> = 4..=7;
 
-/// The format version of an excerpt's header line.
-const EXCERPT_HEADER_VERSION: u64 = 5;
+/// The first header version that allows checkpoints.
+const CHECKPOINTS_VERSION: u64 = 6;
 
 /// The format version of an export's timestamp line. No other version is written or accepted.
 const TIMESTAMP_VERSION: u64 = 4;
@@ -47,10 +50,14 @@ pub enum MetadataLine {
         rotations: Vec<u8>,
         /// Whether the file is a whole history or an excerpt.
         extent: ExportExtent,
+        /// Whether checkpoints may follow the history, which is not the case in versions 4 and 5.
+        allows_checkpoints: bool,
         /// The users whose devices are members. Listed here because an agent card contains only a hash of the
         /// user id.
         users: Vec<UserId>,
     },
+    /// The Registry's timestamp over some of the records' signatures.
+    Checkpoint(Checkpoint),
     /// A signed statement of where the history ends, either from another member (a confirmation) or from the
     /// exporter (the ending).
     Head(HeadSignerRole, HeadStatement),
@@ -66,11 +73,17 @@ impl MetadataLine {
                 registry_key,
                 rotations,
                 extent,
+                allows_checkpoints,
                 users,
             } => {
+                let whole_version = if *allows_checkpoints {
+                    CHECKPOINTS_VERSION
+                } else {
+                    *HEADER_VERSIONS.start()
+                };
                 let (is_timestamped, version) = match *extent {
-                    ExportExtent::Whole { is_timestamped } => (is_timestamped, WHOLE_HEADER_VERSION),
-                    ExportExtent::Excerpt => (true, EXCERPT_HEADER_VERSION),
+                    ExportExtent::Whole { is_timestamped } => (is_timestamped, whole_version),
+                    ExportExtent::Excerpt => (true, whole_version + 1),
                 };
                 format!(
                     r#"{PREFIX}header","registryKey":"{}","rotations":"{}","timestamped":{is_timestamped},{}"version":{version}}}"#,
@@ -79,6 +92,18 @@ impl MetadataLine {
                     encode_users_field(users),
                 )
             }
+            Self::Checkpoint(Checkpoint {
+                signed,
+                timestamp,
+                rotations,
+            }) => format!(
+                r#"{PREFIX}checkpoint","rotations":"{}","signature":"{}","signed":{},"states":{},"time":"{}"}}"#,
+                base64url::encode(rotations),
+                base64url::encode(timestamp.signature.as_bytes()),
+                Value::from_iter(signed.iter().map(|digest| base64url::encode(digest))),
+                timestamp.states,
+                timestamp.time,
+            ),
             Self::Head(role, statement) => format!(
                 r#"{PREFIX}{}","member":"{}","recordHash":"{}","records":{},"signature":"{}","staged":{},"time":"{}","unfinished":{}}}"#,
                 match role {
@@ -149,33 +174,48 @@ impl MetadataLine {
                 signature: signature()?,
             })
         };
+        let timestamp = |hash| {
+            let states = canonical_json::try_encode(value.get("states")?).ok()?;
+            Some(Timestamp {
+                hash,
+                time: time()?,
+                states: String::from_utf8(states).ok()?,
+                signature: signature()?,
+            })
+        };
         Some(match text("kind")? {
             "export_header" => Self::Header {
                 registry_key: PublicKey::from_bytes(base64url::decode_array(text("registryKey")?).ok()?)
                     .ok()?,
                 rotations: rotations()?,
-                extent: match value["version"].as_u64()? {
-                    EXCERPT_HEADER_VERSION => ExportExtent::Excerpt,
-                    _ => ExportExtent::Whole {
+                extent: match value["version"].as_u64()? % 2 {
+                    0 => ExportExtent::Whole {
                         is_timestamped: value["timestamped"].as_bool()?,
                     },
+                    _ => ExportExtent::Excerpt,
                 },
+                allows_checkpoints: value["version"].as_u64()? >= CHECKPOINTS_VERSION,
                 users: users()?,
             },
+            "export_checkpoint" => {
+                let mut signed = Vec::new();
+                for digest in value["signed"].as_array()? {
+                    signed.push(base64url::decode_array(digest.as_str()?).ok()?);
+                }
+                if !(1..=CHECKPOINT_DIGESTS_MAX).contains(&signed.len()) {
+                    return None;
+                }
+                Self::Checkpoint(Checkpoint {
+                    timestamp: timestamp(checkpoint_hash(&signed))?,
+                    rotations: rotations()?,
+                    signed,
+                })
+            }
             "export_confirmation" => Self::Head(HeadSignerRole::Confirmer, statement()?),
             "export_ending" => Self::Head(HeadSignerRole::Exporter, statement()?),
             "export_timestamp" => {
                 let hash = base64url::decode_array(text("sha256")?).ok()?;
-                let states = canonical_json::try_encode(value.get("states")?).ok()?;
-                Self::Timestamp(
-                    Timestamp {
-                        hash,
-                        time: time()?,
-                        states: String::from_utf8(states).ok()?,
-                        signature: signature()?,
-                    },
-                    rotations()?,
-                )
+                Self::Timestamp(timestamp(hash)?, rotations()?)
             }
             _ => return None,
         })
@@ -186,7 +226,7 @@ impl MetadataLine {
 /// damaged.
 fn check_version(line: &Value) -> Result<(), ExportProblem> {
     let known = match line["kind"].as_str() {
-        Some("export_header") => WHOLE_HEADER_VERSION..=EXCERPT_HEADER_VERSION,
+        Some("export_header") => HEADER_VERSIONS,
         Some("export_timestamp") => TIMESTAMP_VERSION..=TIMESTAMP_VERSION,
         _ => return Ok(()),
     };

@@ -8,21 +8,27 @@
 //!
 //! [`MetadataLine`]s before and after the history state where it ends, who attests to that, and when it
 //! existed (decision 0039). A file without them is still valid, but proves none of this. An *excerpt*
-//! contains only some consecutive records, so its cover lines state only when it existed.
+//! contains only some consecutive records, so its cover lines state only when it existed. A
+//! [`Checkpoint`] states when some of the signatures existed.
 //!
 //! [`ExportVerifier`] reads one line at a time. It keeps one membership, one position, a bounded signature
-//! cache, and the id and hash of each verified post.
+//! cache, the id and hash of each verified post, and a digest of each of its signatures.
 
+mod checkpoint;
 mod error;
 mod metadata_line;
 mod trailer;
 
 use conclave_crypto::{RegistryKeys, WireVersions};
 
+pub use checkpoint::{
+    CHECKPOINT_DIGESTS_MAX, Checkpoint, DatedRecord, SignatureDigest, checkpoint_hash, record_digests,
+    stored_digests,
+};
 pub use error::{ExportError, ExportProblem};
 pub use metadata_line::{ExportExtent, MetadataLine};
 use trailer::TrailerVerifier;
-pub use trailer::verify_timestamp;
+pub use trailer::{verify_checkpoint, verify_timestamp};
 
 use crate::certificates::EvidenceCache;
 use crate::membership::Membership;
@@ -51,8 +57,8 @@ pub enum ExportLine {
     Record(Box<VerifiedCertifiedRecord>),
     /// A completed re-anchor that extends the previous line.
     Reanchor(Box<VerifiedCompletedReanchor>),
-    /// The header, a signed head or the timestamp.
-    Metadata(Box<MetadataLine>),
+    /// A cover line and, if it is a checkpoint, the records that it dates.
+    Metadata(Box<MetadataLine>, Vec<DatedRecord>),
 }
 
 /// Verifies an export line by line.
@@ -77,6 +83,15 @@ enum VerifierState {
     Within(Box<Membership>, Option<HistoryPosition>),
     /// A line failed verification, so all further lines are rejected.
     Rejected,
+}
+
+impl VerifierState {
+    fn membership(&self) -> Option<&Membership> {
+        match self {
+            Self::Within(membership, _) => Some(membership),
+            Self::Empty | Self::Rejected => None,
+        }
+    }
 }
 
 impl ExportVerifier {
@@ -106,7 +121,7 @@ impl ExportVerifier {
             .process_line(bytes, state)
             .map_err(|problem| ExportError { line, problem })?;
         if let Some(cover) = &mut self.trailer {
-            cover.add_line(bytes, &verified);
+            cover.add_line(bytes, &verified, state.membership());
         }
         self.lines = line;
         self.state = state;
@@ -132,10 +147,7 @@ impl ExportVerifier {
 
     /// Returns the verified membership, or `None` before it has been read or after a line has been rejected.
     pub fn membership(&self) -> Option<&Membership> {
-        match &self.state {
-            VerifierState::Within(membership, _) => Some(membership),
-            VerifierState::Empty | VerifierState::Rejected => None,
-        }
+        self.state.membership()
     }
 
     /// Returns the chain position after the last verified record or re-anchor, or `None` before the first.
@@ -150,15 +162,15 @@ impl ExportVerifier {
         &mut self,
         line: &MetadataLine,
         state: &VerifierState,
-    ) -> Result<(), ExportProblem> {
+    ) -> Result<Vec<DatedRecord>, ExportProblem> {
         match (line, state, &mut self.trailer) {
             (
                 MetadataLine::Header {
                     registry_key,
                     rotations,
                     extent,
+                    allows_checkpoints,
                     users,
-                    ..
                 },
                 VerifierState::Empty,
                 None,
@@ -175,8 +187,8 @@ impl ExportVerifier {
                         return Err(ExportProblem::UnexpectedExcerpt);
                     }
                 }
-                self.trailer = Some(TrailerVerifier::new(*extent, users.clone()));
-                Ok(())
+                self.trailer = Some(TrailerVerifier::new(*extent, *allows_checkpoints, users.clone()));
+                Ok(Vec::new())
             }
             (_, VerifierState::Within(membership, _), Some(cover)) => {
                 cover.verify(line, membership, &self.registry)
@@ -197,8 +209,8 @@ impl ExportVerifier {
             VerifierState::Rejected => return Err(ExportProblem::Rejected),
             _ if bytes.starts_with(metadata_line::PREFIX.as_bytes()) => {
                 let line = MetadataLine::parse(bytes)?;
-                self.process_metadata_line(&line, &state)?;
-                return Ok((ExportLine::Metadata(Box::new(line)), state));
+                let dated = self.process_metadata_line(&line, &state)?;
+                return Ok((ExportLine::Metadata(Box::new(line), dated), state));
             }
             VerifierState::Empty => {
                 let membership = Membership::decode(bytes, &self.registry, &self.history)?;

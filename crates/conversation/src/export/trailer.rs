@@ -1,19 +1,19 @@
-//! Verifies the closing lines of an export that has a header: first the other members' signed statements of
-//! where the history ends (confirmations), then the exporter's own (the ending), then the timestamp. An
-//! excerpt has only the timestamp.
+//! Verifies the closing lines of an export that has a header: first the checkpoints, then the other members'
+//! signed statements of where the history ends (confirmations), then the exporter's own (the ending), then the
+//! timestamp. An excerpt has only checkpoints and the timestamp.
 
 use conclave_crypto::timestamp::Timestamp;
 use conclave_crypto::user::UserId;
 use conclave_crypto::{AgentId, RegistryKeys};
 use sha2::{Digest, Sha256};
 
+use super::checkpoint::{Checkpoint, DatedRecord, SignatureIndex};
 use super::{ExportExtent, ExportLine, ExportProblem, MetadataLine};
 use crate::binding::{HeadSignerRole, HeadStatement, HistoryHead};
 use crate::membership::Membership;
 use crate::values::RecordHash;
 
-/// A summary of an export's lines so far, against which its closing lines (signed heads and timestamp) are
-/// verified.
+/// A summary of an export's lines so far, against which its closing lines are verified.
 #[derive(Debug)]
 pub(super) struct TrailerVerifier {
     /// The head's hash after `n` records, indexed by `n`. All are kept because a member may confirm a record
@@ -23,9 +23,12 @@ pub(super) struct TrailerVerifier {
     signers: Vec<AgentId>,
     users: Vec<UserId>,
     required: RequiredLine,
+    /// The signatures that a checkpoint may list, or `None` if the header's version allows no checkpoints.
+    signatures: Option<SignatureIndex>,
+    has_closing_line: bool,
 }
 
-/// The next line that the header requires. Records and confirmations may come before it.
+/// The next line that the header requires. Records, checkpoints and confirmations may come before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum RequiredLine {
     /// An excerpt's first record.
@@ -39,7 +42,7 @@ enum RequiredLine {
 }
 
 impl TrailerVerifier {
-    pub(super) fn new(extent: ExportExtent, users: Vec<UserId>) -> Self {
+    pub(super) fn new(extent: ExportExtent, allows_checkpoints: bool, users: Vec<UserId>) -> Self {
         Self {
             heads: vec![HistoryHead::EMPTY.record_hash],
             file_hash: Sha256::new(),
@@ -49,18 +52,27 @@ impl TrailerVerifier {
                 ExportExtent::Whole { is_timestamped } => RequiredLine::Ending { is_timestamped },
                 ExportExtent::Excerpt => RequiredLine::Record,
             },
+            signatures: allows_checkpoints.then(SignatureIndex::default),
+            has_closing_line: false,
         }
     }
 
-    /// Records a verified line of any kind.
-    pub(super) fn add_line(&mut self, bytes: &[u8], line: &ExportLine) {
+    /// Records a verified line of any kind. `membership` is `None` for the header.
+    pub(super) fn add_line(&mut self, bytes: &[u8], line: &ExportLine, membership: Option<&Membership>) {
         self.file_hash.update(bytes);
         self.file_hash.update(b"\n");
-        if let ExportLine::Record(record) = line {
-            self.heads.push(*record.record().hash());
-            if self.required == RequiredLine::Record {
-                self.required = RequiredLine::Timestamp;
+        match (line, membership) {
+            (ExportLine::Record(record), Some(membership)) => {
+                self.heads.push(*record.record().hash());
+                if let Some(signatures) = &mut self.signatures {
+                    signatures.add(record, membership);
+                }
+                if self.required == RequiredLine::Record {
+                    self.required = RequiredLine::Timestamp;
+                }
             }
+            (ExportLine::Metadata(..), Some(_)) => self.has_closing_line = true,
+            _ => {}
         }
     }
 
@@ -75,10 +87,9 @@ impl TrailerVerifier {
         Ok(())
     }
 
-    /// Returns whether a signed head or the timestamp has been read, after which no record or re-anchor may
-    /// follow.
+    /// Returns whether a closing line has been read, after which no record or re-anchor may follow.
     pub(super) fn is_closed(&self) -> bool {
-        !self.signers.is_empty() || self.required == RequiredLine::Nothing
+        self.has_closing_line
     }
 
     /// Returns whether the export is still missing a closing line that its header promised: the exporter's
@@ -87,13 +98,21 @@ impl TrailerVerifier {
         self.required != RequiredLine::Nothing
     }
 
+    /// Verifies a closing line. If it is a checkpoint, returns the records that it dates.
     pub(super) fn verify(
         &mut self,
         line: &MetadataLine,
         membership: &Membership,
         registry: &RegistryKeys,
-    ) -> Result<(), ExportProblem> {
+    ) -> Result<Vec<DatedRecord>, ExportProblem> {
         match (line, self.required) {
+            (MetadataLine::Checkpoint(checkpoint), RequiredLine::Ending { .. } | RequiredLine::Timestamp)
+                if self.signers.is_empty() =>
+            {
+                let signatures = self.signatures.as_ref().ok_or(ExportProblem::OutOfOrder)?;
+                verify_checkpoint(checkpoint, registry)?;
+                return Ok(signatures.dated_by(&checkpoint.signed, membership));
+            }
             (MetadataLine::Head(role, statement), RequiredLine::Ending { is_timestamped })
                 if !self.signers.contains(&statement.member) =>
             {
@@ -114,7 +133,7 @@ impl TrailerVerifier {
             }
             _ => return Err(ExportProblem::OutOfOrder),
         }
-        Ok(())
+        Ok(Vec::new())
     }
 
     fn verify_head(
@@ -138,6 +157,15 @@ impl TrailerVerifier {
         }
         Ok(())
     }
+}
+
+/// Checks that the checkpoint was signed by a key in `registry`, or by a key that its rotations add to it.
+///
+/// # Errors
+/// [`ExportProblem::ForeignCheckpoint`].
+pub fn verify_checkpoint(checkpoint: &Checkpoint, registry: &RegistryKeys) -> Result<(), ExportProblem> {
+    verify_timestamp(&checkpoint.timestamp, &checkpoint.rotations, registry)
+        .map_err(|_| ExportProblem::ForeignCheckpoint)
 }
 
 /// Checks that the timestamp was signed by a key in `registry`, or by a key that `rotations` adds to it.

@@ -63,6 +63,7 @@ pub(super) fn signed_lines() -> Vec<Vec<u8>> {
         registry_key: registry(),
         rotations: Vec::new(),
         extent: ExportExtent::Whole { is_timestamped: true },
+        allows_checkpoints: false,
         users: Vec::new(),
     };
     let mut lines = vec![header.encode().into_bytes()];
@@ -200,7 +201,7 @@ fn a_metadata_line_with_a_changed_time_role_or_format_is_rejected() {
         (ENDING, "}", r#","x":1}"#, ExportProblem::MalformedMetadata),
         (TIMESTAMP, "2026-", "2025-", ExportProblem::ForeignTimestamp),
         (0, ":4}", ":3}", ExportProblem::OlderFormat),
-        (0, ":4}", ":6}", ExportProblem::NewerFormat),
+        (0, ":4}", ":8}", ExportProblem::NewerFormat),
     ] {
         assert_eq!(
             problem_after(|lines| replace(&mut lines[line], from, to)),

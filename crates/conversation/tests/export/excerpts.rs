@@ -22,6 +22,7 @@ fn without_timestamp(items: &[usize]) -> Vec<Vec<u8>> {
         registry_key: registry(),
         rotations: Vec::new(),
         extent: ExportExtent::Excerpt,
+        allows_checkpoints: false,
         users: Vec::new(),
     };
     let mut lines = vec![header.encode().into_bytes(), LINES[0].clone()];

@@ -1,5 +1,6 @@
 //! Tests the verification of exported histories, which requires only the Registry's public key.
 
+mod checkpoints;
 mod endings;
 mod excerpts;
 mod users;
@@ -57,7 +58,7 @@ fn verify_under(key: PublicKey, start: ExportStart, file: &[u8]) -> Result<(usiz
     let mut found = (0, 0);
     for part in parts {
         match verifier.verify_line(part)? {
-            ExportLine::Membership | ExportLine::Metadata(_) => {}
+            ExportLine::Membership | ExportLine::Metadata(..) => {}
             ExportLine::Record(_) => found.0 += 1,
             ExportLine::Reanchor(_) => found.1 += 1,
         }

@@ -19,6 +19,7 @@ fn header(users: &[&str]) -> String {
         extent: ExportExtent::Whole {
             is_timestamped: false,
         },
+        allows_checkpoints: true,
         users: users.iter().copied().map(id).collect(),
     };
     header.encode()

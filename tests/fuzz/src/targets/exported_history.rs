@@ -30,7 +30,7 @@ pub fn run(data: &[u8]) {
                     let membership = verifier.membership().map(|held| held.descriptor().encode());
                     assert_eq!(membership.as_deref(), Some(line));
                 }
-                ExportLine::Metadata(cover) => assert_eq!(cover.encode().as_bytes(), line),
+                ExportLine::Metadata(cover, _) => assert_eq!(cover.encode().as_bytes(), line),
                 ExportLine::Record(record) => {
                     assert_eq!(record.to_value().encode(), line);
                     assert_eq!(position, Some(record.position_after()));

@@ -14,8 +14,8 @@ import {
   type SocketLogin,
 } from "./rules/socket_login.js";
 
-/** Matches the RPCs that may be sent over the socket. Both are safe to retry over HTTP. */
-const SOCKET_RPCS = /(PublishService\/Publish|RegistryService\/Lookup)$/;
+/** Matches the RPCs that may be sent over the socket. All are safe to retry over HTTP. */
+const SOCKET_RPCS = /(PublishService\/Publish|RegistryService\/(Lookup|Checkpoint))$/;
 const RUNNING_MAX = 8;
 const CALL_BYTES_MAX = 128 * 1024;
 /**

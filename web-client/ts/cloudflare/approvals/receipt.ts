@@ -29,10 +29,10 @@ export async function createReceipt(
   const { from, to, isMissingPost } = widenToCitedPosts({ from: proposalPosition, to: yesPosition }, posts);
   if (isMissingPost && Date.now() < approvedAt + WAIT_MS_MAX) return undefined;
 
-  const { file } = await endpoint.excerpt(conversation, { from, to, signal });
+  const { file, states } = await endpoint.excerpt(conversation, { from, to, signal });
   const report = await checkExport(file, { key: await endpoint.registryKey(), wasm, signal });
   const objections = [proposalPosition, yesPosition].flatMap((position) => postObjections(report, position - from));
   const hasOtherPosts = to - from > 1;
-  const verdict = judgeReceipt({ objections, warnings: fileWarnings(report), bytes: file.size, hasOtherPosts });
+  const verdict = judgeReceipt({ objections, warnings: fileWarnings(report), states, bytes: file.size, hasOtherPosts });
   return { file: await file.arrayBuffer(), verdict };
 }

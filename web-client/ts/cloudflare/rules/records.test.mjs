@@ -34,26 +34,8 @@ test("a new post starts an overlapping volume once the current one is full of po
   assert.equal(open({ posts: 5, volumeBytes: VOLUME_MAX.bytes }, 6).from, 1, "a volume always advances");
 });
 
-test("a name changes with each fact that can make a record worse, and with nothing else", async () => {
-  const states = (ann, ben) => [
-    { agent: "agent:ann", state: ann },
-    { agent: "agent:ben", state: ben },
-  ];
-  const clean = { conversationId: "c", from: 0, firstHash: "h", states: states("active", "active"), warnings: [] };
-  const nameOf = (change) => recordName({ ...clean, ...change });
-  const annRetired = { states: states("retired", "active"), warnings: ["inactive-signer"] };
-  const changes = [
-    {},
-    { conversationId: "d" },
-    { from: 980 },
-    { firstHash: "i" },
-    { warnings: ["date"] },
-    annRetired,
-    { ...annRetired, states: states("active", "retired") },
-    { ...annRetired, states: states("retired", "suspended") },
-    { ...annRetired, warnings: ["inactive-signer", "date"] },
-  ];
-  assert.equal(new Set(await Promise.all(changes.map(nameOf))).size, changes.length);
-  assert.equal(await nameOf({ warnings: ["date"] }), await nameOf({ warnings: ["spoofing", "date"] }));
-  assert.equal(await nameOf(annRetired), await nameOf({ ...annRetired, states: states("suspended", "active") }));
+test("a name sorts by its first post, and never has the form that 0.9.0 gave", () => {
+  const name = recordName("cnv_c", 980, `rch_${"0".repeat(43)}`);
+  assert.match(name, /^cnv_c\/00000980-rch_0+\.jsonl$/);
+  assert.doesNotMatch(name, /-[0-9a-f]{32}(-warnings)?\.jsonl$/);
 });

@@ -3,8 +3,6 @@
  * and memory in proportion to its length, so long conversations are split into *volumes*, and wait longer between
  * records.
  */
-import { sha256 } from "../../rules/content/cipher.js";
-import type { SignerState } from "../../rules/evidence/signer_states.js";
 import { backoffMs, DAY_MS } from "../../rules/util/time.js";
 import type { TrackedFile } from "./record_files.js";
 
@@ -31,6 +29,8 @@ export interface RecordProgress {
   /** The size of the current volume's latest file. */
   readonly volumeBytes: number;
   readonly files: readonly TrackedFile[];
+  /** The positions of the posts that may become new again. See `new_posts.ts`. */
+  readonly waiting?: readonly number[];
 }
 
 export const NOTHING_RECORDED: RecordProgress = {
@@ -68,20 +68,10 @@ export function openVolume({ posts, volumeStart, volumeBytes }: RecordProgress, 
   return { from: Math.max(posts - OVERLAP_POSTS, volumeStart + 1), end: posts, bytes: 0 };
 }
 
-/** The facts that a record's name is derived from. */
-export interface RecordIdentity {
-  readonly conversationId: string;
-  readonly from: number;
-  /** The record hash of the file's first post. It tells apart two histories that have the same id. */
-  readonly firstHash: string;
-  readonly states: readonly Pick<SignerState, "agent" | "state">[];
-  readonly warnings: readonly string[];
-}
-
-/** Returns a record's name. Two records share a name only if the later one proves at least as much. */
-export async function recordName({ conversationId, from, firstHash, states, warnings }: RecordIdentity) {
-  const inactive = states.filter(({ state }) => state !== "active").map(({ agent }) => agent);
-  const digest = await sha256(new TextEncoder().encode([firstHash, ...inactive.sort()].join()));
-  const suffix = warnings.some((kind) => kind !== "inactive-signer") ? "-warnings" : "";
-  return `${conversationId}/${String(from).padStart(8, "0")}-${digest.slice(0, 32)}${suffix}.jsonl`;
-}
+/**
+ * Returns a record's name, given the position and the record hash of its first post. The hash tells apart two histories
+ * that have the same id. It is not hexadecimal, as in the names that 0.9.0 gave, so a record that lacks the checkpoints
+ * for an old post never replaces a clean one from that release.
+ */
+export const recordName = (conversationId: string, from: number, firstHash: string): string =>
+  `${conversationId}/${String(from).padStart(8, "0")}-${firstHash}.jsonl`;

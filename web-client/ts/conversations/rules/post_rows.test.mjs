@@ -30,7 +30,15 @@ function rows(entries, pending = [], more = {}) {
 }
 
 const reportOf = (posts) =>
-  buildReportMessages({ signaturesValid: true, fromFirstPost: true, completeness: [], states: [], members: [], posts });
+  buildReportMessages({
+    signaturesValid: true,
+    fromFirstPost: true,
+    coverage: [],
+    completeness: [],
+    states: [],
+    members: [],
+    posts,
+  });
 
 const lines = (all) => all.map(({ text, status }) => `${text} ${status}`);
 

@@ -2,7 +2,7 @@
  * Exports an *excerpt*: consecutive posts between an export's header and the Registry's timestamp. It lets an app prove
  * one exchange, such as an approval, without disclosing the rest of the conversation (decision 0039).
  */
-import { checkAddress } from "../../rules/addresses.js";
+import { canonicalAddress, checkAddress } from "../../rules/addresses.js";
 import { ConclaveError, hasCode, invalidOptionsError } from "../../rules/errors.js";
 import { readDescriptor, type TimestampLine } from "../../rules/evidence/history_lines.js";
 import { type SignerState, signerStates } from "../../rules/evidence/signer_states.js";
@@ -10,7 +10,7 @@ import type { Address } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
-import { headerLine, fetchTimestampLine } from "./export_metadata_lines.js";
+import { checkpointLines, fetchTimestampLine, headerLine } from "./export_metadata_lines.js";
 import { exportRange, isNonNegativeInteger } from "../../store/history.js";
 import { type ExportingAgent, resolveUserIds } from "./member_user_ids.js";
 
@@ -28,7 +28,7 @@ export interface ExcerptOptions {
 export interface Excerpt {
   /** The unencrypted file. Save it with the extension `.jsonl`. */
   readonly file: Blob;
-  /** Each member's state according to the file's timestamp. The file has a warning unless all are `active`. */
+  /** Each member's state according to the file's timestamp. */
   readonly states: readonly SignerState[];
 }
 
@@ -51,7 +51,9 @@ export async function exportExcerpt(
   const { users, missing } = await resolveUserIds(client, members.values(), own, signal);
   if (missing.length > 0) throw unavailableError(missing.join(" "));
   const header = headerLine("excerpt", await client.call("registryKey", [], signal), users.values(), true);
-  const body = new Blob([`${header}\n`, history]);
+  const range = { from, end: to + 1, timestamped: true };
+  const checkpoints = await checkpointLines(client, canonicalAddress(address, own.address), range, signal);
+  const body = new Blob([`${header}\n`, history, checkpoints]);
   const timestamp = await abortable(fetchTimestampLine(client, body, members), signal).catch((cause: unknown) => {
     signal?.throwIfAborted();
     if (hasCode(cause, "device-retired")) throw cause;

@@ -3,6 +3,7 @@
  * timestamp. The posts' own signatures prove that each post is genuine, but cannot reveal that later posts were cut
  * off. Start at `exportConversation`.
  */
+import { canonicalAddress } from "../../rules/addresses.js";
 import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
@@ -18,7 +19,7 @@ import {
 } from "../../rules/evidence/history_lines.js";
 import { sleepOrThrow } from "../../time/timer.js";
 import type { SignedHistoryHeads } from "../../wasm/result_types.js";
-import { headerLine, fetchTimestampLine } from "./export_metadata_lines.js";
+import { checkpointLines, fetchTimestampLine, headerLine } from "./export_metadata_lines.js";
 import { exportHistory, readLines } from "../../store/history.js";
 import { type ExportingAgent, resolveUserIds } from "./member_user_ids.js";
 
@@ -39,8 +40,8 @@ export interface ExportOptions {
   readonly timestamp?: boolean;
   /**
    * Whether to end the file with signed statements of where the history ends. `false` writes the bare history and
-   * contacts nobody, so a reader cannot detect whether the file was truncated. An endpoint opened with `readOnly`
-   * cannot sign, so it writes only bare histories.
+   * contacts nobody. That file has no checkpoints, and a reader cannot detect whether it was truncated. An endpoint
+   * opened with `readOnly` cannot sign, so it writes only bare histories.
    */
   readonly ending?: boolean;
   /**
@@ -80,7 +81,7 @@ const clamp = (value: number, { min, max }: typeof POLL_MS): number => Math.min(
 /** @internal */
 export async function exportConversation(
   client: EndpointClient,
-  own: ExportingAgent & { readonly address: AgentAddress },
+  own: ExportingAgent,
   address: Address,
   options: ExportOptions,
 ): Promise<ExportedHistory> {
@@ -123,12 +124,13 @@ export async function exportConversation(
   missing.push(...unnamed);
 
   const history = await exportHistory(client, address, signal, heads);
+  const range = { from: 0, end: heads.end[0], timestamped: timestamp };
+  const checkpoints = await checkpointLines(client, canonicalAddress(address, own.address), range, signal);
   const key = await client.call("registryKey", [], signal);
   const buildFile = (timestamped: boolean, ...more: string[]): Blob => {
     const header = headerLine("whole", key, users.values(), timestamped);
-    return new Blob([`${header}\n`, history, [...heads.confirmations, heads.ending, ...more, ""].join("\n")], {
-      type: history.type,
-    });
+    const ending = [...heads.confirmations, heads.ending, ...more, ""].join("\n");
+    return new Blob([`${header}\n`, history, checkpoints, ending], { type: history.type });
   };
   try {
     if (timestamp) {

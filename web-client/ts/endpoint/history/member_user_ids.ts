@@ -14,6 +14,7 @@ const LOOKUP_WAIT_MS = 10_000;
 
 /** The agent that is creating the export. */
 export interface ExportingAgent {
+  readonly address: AgentAddress;
   readonly user: UserAddress | undefined;
   readonly values: { get(key: string): Promise<unknown> };
 }

@@ -4,7 +4,6 @@ import { splitIntoBlocks } from "../../rules/content/text_blocks.js";
 import type { ReportedFile } from "../attachment_matching.js";
 import type { Report } from "../report.js";
 import type { ReportedMessage } from "../report_messages.js";
-import { RETIRED_WARNING } from "../report_text.js";
 import type { AppContent } from "./app_content.js";
 import { button, type Child, element } from "./dom.js";
 import { completeBeforePrint } from "./mount.js";
@@ -65,16 +64,17 @@ export function messagesView(source: MessageSource, range?: Range): HTMLElement 
 }
 
 function showMoreText(left: readonly ReportedMessage[], app: AppContent): string {
-  const marked = left.filter(({ number, marks, isRetired }) => marks.length > 0 || isRetired || app.warnsAbout(number));
+  const marked = left.filter(({ number, marks }) => marks.length > 0 || app.warnsAbout(number));
   return `Show more messages (${left.length} left${marked.length > 0 ? `, ${marked.length} with a note or warning` : ""})`;
 }
 
 /** Renders one message. `above` is the message that is shown directly above it. */
 function messageView(source: MessageSource, message: ReportedMessage, above: ReportedMessage | undefined): HTMLElement {
   const { report, pictures, app } = source;
-  const { number, author, isRetired, claimedTime, parts, marks } = message;
+  const { number, author, claimedTime, provenTime, parts, marks } = message;
   const files = report.files.filter((file) => file.message === number);
-  const hasWarning = isRetired || marks.some(({ isWarning }) => isWarning);
+  const hasWarning = marks.some(({ isWarning }) => isWarning);
+  const times = [claimedTime, provenTime].filter(Boolean).join(" ");
   const fileParts: readonly DisplayPart[] = parts.filter(({ kind }) => kind === "file");
   return element(
     "li",
@@ -84,7 +84,7 @@ function messageView(source: MessageSource, message: ReportedMessage, above: Rep
       { class: "report-byline" },
       element("h3", {}, `${number}. ${author}`),
       app.nameView(report.result?.posts[number - 1]?.author),
-      claimedTime && element("p", { class: "report-small" }, claimedTime),
+      times && element("p", { class: "report-small" }, times),
     ),
     quotationView(message, above),
     element(
@@ -98,7 +98,6 @@ function messageView(source: MessageSource, message: ReportedMessage, above: Rep
     ),
     ...files.flatMap((file) => matchView(file, pictures)),
     ...marks.map(({ kind, isWarning, text }) => markView(kind, isWarning, text)),
-    isRetired && markView("retired", true, RETIRED_WARNING),
     app.statementsView(number),
   );
 }

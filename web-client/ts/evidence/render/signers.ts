@@ -2,13 +2,15 @@
 import type { Member } from "../../rules/evidence/history_lines.js";
 import type { HistoryEntry } from "../../rules/types.js";
 import { isDevice } from "../../rules/users/principal.js";
+import { withCountedSignatures } from "../inactive_signers.js";
 import { formatNames } from "../member_names.js";
 import { type Child, element } from "./dom.js";
 import type { MessageSource } from "./messages.js";
 
 const LEGEND =
   "“Signed” means that a member's software accepted a message at its position in the conversation. “Stored” means that the software confirmed it had saved a copy.";
-const GAPS = "A message does not need every member, so gaps are normal for a member who was offline.";
+const GAPS =
+  "A message does not need every member, so gaps are normal for a member who was offline or is no longer active.";
 
 /** The maximum number of ranges in a cell. Beyond that, the cell gives a count. */
 const RANGES_MAX = 12;
@@ -42,7 +44,7 @@ function deviceView(member: Member, id: string): Child {
 /** Renders the table, or nothing if the file has no messages. `caption` tells the tables of two files apart. */
 export function signersView({ report: { result }, app }: MessageSource, caption?: string): Child {
   if (result === undefined || result.posts.length === 0) return undefined;
-  const { members, posts } = result;
+  const { members, posts } = withCountedSignatures(result);
   const titles = ["Member", "Messages signed", "Messages stored"];
   const hasGaps = posts.some(
     (post) => Math.min(post.actionSigners.length, post.durabilitySigners.length) < members.length,

@@ -1,5 +1,6 @@
 /** Renders the coloured box at the top of a report, and defines the colours and symbols that the findings share. */
 import type { Finding } from "../finding_types.js";
+import { withCountedSignatures } from "../inactive_signers.js";
 import type { Report } from "../report.js";
 import { signedBySentences } from "../report_headline.js";
 import { type Severity, severityOf } from "../severity.js";
@@ -59,7 +60,8 @@ export function nextStepButton(
  * routine whenever a member was offline. A headline with a warning is bold throughout.
  */
 function headlineView({ verdict, headline, result }: Report): Child[] {
-  const sentences = verdict === "open-ended" && result?.signaturesValid ? signedBySentences(result, true) : [];
+  const isGrey = verdict === "open-ended" && result?.signaturesValid;
+  const sentences = isGrey ? signedBySentences(withCountedSignatures(result), true) : [];
   if (sentences.length < 2) return [headline];
   const lead = `${sentences[0]}. `;
   return [lead, element("span", { class: "report-routine" }, headline.slice(lead.length))];

@@ -127,9 +127,9 @@ export interface SignedHeadLine {
   readonly time: string;
 }
 
-/** The Registry's timestamp in an export. */
+/** The Registry's timestamp over a whole export, or over some of its signatures (a *checkpoint*). */
 export interface TimestampLine {
-  readonly kind: "export_timestamp";
+  readonly kind: "export_timestamp" | "export_checkpoint";
   /**
    * The state of each signer. The wasm module verifies the signature over this value, and `signer_states.ts` validates
    * its shape.
@@ -215,5 +215,8 @@ export function genesisAnchorEntry(record: CertifiedRecord): AnchorEntry | undef
   return { anchorHash, routerInstanceId, position: 0, previousAnchorHash: null, selectedRecordHash: null, voters: [] };
 }
 
-/** The `version` in an export's header, which tells a verifier whether the file is a whole history or an excerpt. */
-export const HEADER_VERSIONS = { whole: 4, excerpt: 5 };
+/** The `version` in a new export's header, which tells a verifier whether the file is a whole history or an excerpt. */
+export const HEADER_VERSIONS = { whole: 6, excerpt: 7 };
+
+/** Returns whether a header of any supported version declares an excerpt. */
+export const isExcerptVersion = (version: number): boolean => version % 2 === HEADER_VERSIONS.excerpt % 2;

@@ -55,7 +55,7 @@ use std::{
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
-use conclave_limits::{Caller, RateLimitCategory};
+use conclave_limits::Caller;
 use conclave_proto::RpcKind;
 use futures_util::{FutureExt as _, TryFutureExt as _};
 use prost::Message;
@@ -314,9 +314,8 @@ impl<P: Platform> Backend<P> {
                 .map_ok(Vec::from)
                 .boxed_local(),
             Some(Route::RetireDevice) => self.retire_device(message, context).boxed_local(),
-            Some(Route::Timestamp) => {
-                self.caller_meter(&context.caller)
-                    .spend(RateLimitCategory::Timestamp, 1)?;
+            Some(Route::Timestamp(category)) => {
+                self.caller_meter(&context.caller).spend(category, 1)?;
                 self.call(ObjectName::Registry, path, message.into(), context)
                     .map_ok(Vec::from)
                     .boxed_local()

@@ -1,6 +1,7 @@
 //! The table that maps request paths to RPCs.
 
 use conclave_grpc_web::Status;
+use conclave_limits::RateLimitCategory;
 use conclave_proto::{
     Rpc, RpcKind,
     conclave::{
@@ -38,7 +39,8 @@ pub(super) enum Route {
     GetSealingKey,
     Registry,
     RetireDevice,
-    Timestamp,
+    /// A request for a signed timestamp, and the rate limit that it is charged to.
+    Timestamp(RateLimitCategory),
 }
 
 struct RouteEntry {
@@ -55,7 +57,7 @@ const fn route_entry<R: Rpc>(route: Route) -> RouteEntry {
     }
 }
 
-const ROUTES: [RouteEntry; 29] = [
+const ROUTES: [RouteEntry; 30] = [
     route_entry::<publish_service::Publish>(Route::Publish),
     route_entry::<query_service::Query>(Route::Query),
     route_entry::<query_service::QueryNewest>(Route::QueryNewest),
@@ -79,7 +81,8 @@ const ROUTES: [RouteEntry; 29] = [
     route_entry::<registry_service::Register>(Route::Registry),
     route_entry::<registry_service::Lookup>(Route::Registry),
     route_entry::<registry_service::List>(Route::Registry),
-    route_entry::<registry_service::Timestamp>(Route::Timestamp),
+    route_entry::<registry_service::Timestamp>(Route::Timestamp(RateLimitCategory::Timestamp)),
+    route_entry::<registry_service::Checkpoint>(Route::Timestamp(RateLimitCategory::Checkpoint)),
     route_entry::<registry_service::GetCaller>(Route::GetCaller),
     route_entry::<registry_service::GetSealingKey>(Route::GetSealingKey),
     route_entry::<registry_service::LookupUser>(Route::Registry),
@@ -114,7 +117,7 @@ pub(super) fn request_bytes_limit(path: &str) -> Option<u64> {
         | Route::GetStatus
         | Route::GetCaller
         | Route::GetSealingKey => Some(1_024),
-        Route::GetSigner | Route::Registry | Route::RetireDevice | Route::Timestamp => Some(4_096),
+        Route::GetSigner | Route::Registry | Route::RetireDevice | Route::Timestamp(_) => Some(4_096),
         Route::Push(PushRpc::GetKey) => Some(1_024),
         Route::Push(PushRpc::RegisterWeb) => Some(32_768),
         _ => None,

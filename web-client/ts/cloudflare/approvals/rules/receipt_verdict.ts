@@ -12,6 +12,8 @@ export interface ReceiptFacts {
   readonly objections: readonly string[];
   /** The result of `fileWarnings`. */
   readonly warnings: readonly string[];
+  /** Each member's state in the receipt's own timestamp. A checkpoint is not enough, because the action is yet to run. */
+  readonly states: readonly { readonly state: string }[];
   readonly bytes: number;
   /** Whether the receipt has any post besides the proposal and the "Yes". */
   readonly hasOtherPosts: boolean;
@@ -26,12 +28,9 @@ export type ReceiptVerdict =
    */
   | { readonly kind: "retired" | "unreliable" | "spoiled"; readonly problems: readonly string[] };
 
-export function judgeReceipt({ objections, warnings, bytes, hasOtherPosts }: ReceiptFacts): ReceiptVerdict {
-  if (objections.length > 0)
-    return {
-      kind: objections.includes("inactive-signer") ? "retired" : "unreliable",
-      problems: [...new Set(objections)],
-    };
+export function judgeReceipt({ objections, warnings, states, bytes, hasOtherPosts }: ReceiptFacts): ReceiptVerdict {
+  if (states.some(({ state }) => state !== "active")) return { kind: "retired", problems: ["inactive-signer"] };
+  if (objections.length > 0) return { kind: "unreliable", problems: [...new Set(objections)] };
   // A warning about the user's own id would block that user forever, and a direct conversation has nobody else with
   // whom the user could be confused.
   const problems = warnings.filter((warning) => warning !== "unclear-member");

@@ -1,10 +1,10 @@
 /**
  * Finds the posts in an export whose dates are contradicted. A post's date is only its author's claim, but the file can
- * sometimes show that it is false. Start at `dateWarnings`.
+ * sometimes show that it is false. Start at `dateMarks`.
  *
- * A single post is blamed only if the server's clock or its own author contradicts its date. When two members' dates
- * conflict, either could be false, so both posts receive the same warning. Otherwise a member could postdate a question
- * to discredit the honest answer.
+ * A post gets a warning only if the server's clock or its own author contradicts its date. When two members' dates
+ * conflict, either could be false, so the later post gets a note. Nothing marks the earlier one, or a member could
+ * discredit any post afterwards by backdating a reply to it.
  */
 import type { ExportVerification } from "./verify.js";
 import type { PostContext } from "../rules/content/read.js";
@@ -45,17 +45,20 @@ function contradictedDateWarning(
     return "This message's date is wrong: it is earlier than the author's registration with the server.";
   if (result.signaturesValid && isLater(at, Date.parse(result.existedBefore ?? "")))
     return "This message's date is wrong: it is later than the server's timestamp on this file.";
-  const ending = result.signaturesValid ? result.completeness.find(({ agent }) => agent === post.author) : undefined;
-  if (ending !== undefined && ending.posts > post.position && isLater(at, Date.parse(ending.time)))
-    return "This message is dated later than its author's confirmation of where this file ends.";
   if (previous?.context !== undefined && isLater(previous.context.at, at))
     return `This message is dated earlier than message ${previous.post.position + 1}, which is by the same author.`;
   return undefined;
 }
 
-/** Returns a warning for each post whose date contradicts another date, keyed by the post's position. */
-export function dateWarnings(posts: readonly PostWithPredecessors[], result: ExportVerification): Map<number, string> {
-  const marks = new Map<number, string>();
+/** A warning (`date`) or a note (`earlier-date`) about a post's date. */
+export interface DateMark {
+  readonly kind: "date" | "earlier-date";
+  readonly text: string;
+}
+
+/** Returns a mark for each post whose date contradicts another date, keyed by the post's position. */
+export function dateMarks(posts: readonly PostWithPredecessors[], result: ExportVerification): Map<number, DateMark> {
+  const marks = new Map<number, DateMark>();
   /** The dates that neither the server nor their own author contradicts, keyed by post position. */
   const credible = new Map<number, number>();
   const lastOf = new Map<string, PostWithPredecessors>();
@@ -65,15 +68,14 @@ export function dateWarnings(posts: readonly PostWithPredecessors[], result: Exp
     const fault = contradictedDateWarning(dated, lastOf.get(post.author), result);
     lastOf.set(post.author, dated);
     if (fault !== undefined) {
-      marks.set(post.position, fault);
+      marks.set(post.position, { kind: "date", text: fault });
       continue;
     }
     credible.set(post.position, context.at);
     const earlier = follows.find((position) => isLater(credible.get(position) ?? Number.NaN, context.at));
     if (earlier === undefined) continue;
     const text = `Message ${post.position + 1} follows message ${earlier + 1}, but has an earlier date. One of the two dates is wrong, and the file does not show which.`;
-    marks.set(post.position, text);
-    if (!marks.has(earlier)) marks.set(earlier, text);
+    marks.set(post.position, { kind: "earlier-date", text });
   }
   return marks;
 }
