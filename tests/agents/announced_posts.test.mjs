@@ -229,7 +229,8 @@ test("in a group of four, a reply has no warning once an abandoned offer is set 
 
   await ben.certify(group, announced);
   assert.equal((await ann.row(OFFER, "certified")).isUnread, true);
-  assert.deepEqual([await ann.outcome(), ...ann.everMarked], [GREEN]);
+  // The only mark is the offer's own, because Ben wrote it without seeing her reply.
+  assert.deepEqual([await ann.outcome(), ...ann.everMarked], [GREEN, "crossed"]);
 });
 
 test("in a group of four, a reply is marked if an offer announced during typing is never certified", async (t) => {

@@ -51,6 +51,8 @@ const deviceOf = (user) => ({
 async function begin(t) {
   const body = new URLSearchParams({ title: "A house", partner: "ben@example.org" });
   const { id } = await (await call("ann", "", { method: "POST", body })).json();
+  // All witnesses share one isolate's memory. Pausing fails if the test has deleted the deal.
+  t.after(() => fetch(`${objects.url}/witnesses/${id}/pause`));
   const ann = await Endpoint.open(deviceOf("ann"));
   t.after(() => ann.close());
   const ben = await Liar.open(t, deviceOf("ben"));
@@ -218,7 +220,7 @@ test("a retired device cannot start or replace a deal's conversation, and its po
   );
 
   await acceptAsThief(deal, laptop, phone);
-  assert.match((await pageAfter(2))[1], /^I accept Received .* The device was already retired/);
+  assert.match((await pageAfter(2))[1], /^I accept The device .* was retired .* The device was already retired/);
   assert.equal((await readDeal()).live.current, groupOf(phone));
 });
 

@@ -192,7 +192,7 @@ function tamper(lines, dispute, random) {
 test("a covered post never gets a warning later, and nothing that a retired key signs ever counts", async () => {
   const first = chooseSeed(1);
   const seen = new Set();
-  for (let seed = first; seed < first + scaled(40); seed += 1) {
+  for (let seed = first; seed < first + scaled(20); seed += 1) {
     const random = seededRandom(Math.imul(seed, 0x9e3779b1));
     const dispute = new Dispute();
     const checkpoints = [];

@@ -18,16 +18,16 @@ const README = path.join(root, "web-client/README.md");
  * The endpoint's size budget, including the wasm module and its glue code, in KiB after Brotli compression. It is not a
  * target, and exists only to catch unintended growth.
  */
-const ENDPOINT_KIB_MAX = 774;
+const ENDPOINT_KIB_MAX = 782;
 /**
  * The size budgets of the entry points that add code on top of an endpoint, in KiB after Brotli compression.
  * @type {Record<string, number>}
  */
 const LAYERED_KIB_MAX = {
-  "@conclave/client/app": 817,
-  "@conclave/client/cloudflare": 840,
-  "@conclave/client/react": 877,
-  "@conclave/client/service-worker": 781,
+  "@conclave/client/app": 826,
+  "@conclave/client/cloudflare": 850,
+  "@conclave/client/react": 886,
+  "@conclave/client/service-worker": 790,
 };
 /**
  * The allowed difference between the README's table and the measured sizes, in KiB, to absorb rounding and differences

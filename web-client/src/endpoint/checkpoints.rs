@@ -1,5 +1,7 @@
 //! Tells `ts/owner/checkpoints/` how long each history is, and lists the signatures for its next checkpoint.
 
+use std::ops::Range;
+
 use conclave_conversation::export::{
     CHECKPOINT_DIGESTS_MAX, SignatureDigest, checkpoint_hash, record_digests, stored_digests,
 };
@@ -7,10 +9,11 @@ use conclave_conversation::store::rows::CertifiedRecordRow;
 use conclave_conversation::store::{Row as _, RowRead};
 use conclave_conversation::values::ConversationId;
 use conclave_crypto::base64url;
+use futures_channel::oneshot;
 use serde_json::{Value, json};
 use wasm_bindgen::prelude::*;
 
-use super::driver::Driver;
+use super::driver::{Driver, DriverMessage};
 use super::endpoint_handle::EndpointHandle;
 use crate::failure::{Failure, corrupt_failure};
 use crate::platform::to_js;
@@ -27,14 +30,13 @@ struct NextRecords {
 
 #[wasm_bindgen]
 impl EndpointHandle {
-    /// Lists the signatures of as many records as fit into a checkpoint, starting at the position `from`.
-    /// Returns `null` if the conversation at the canonical `address` has no such record.
+    /// Lists the signatures of as many records as fit into a checkpoint, from the position `from` up to at
+    /// most `posts`, which must all be committed. Returns `null` if the conversation at the canonical
+    /// `address` has no such record.
     #[wasm_bindgen(unchecked_return_type = "import('./wasm/result_types.js').CheckpointRequest | null")]
-    pub async fn plan_checkpoint(&self, address: String, from: f64) -> Result<JsValue, Failure> {
+    pub async fn plan_checkpoint(&self, address: String, from: f64, posts: f64) -> Result<JsValue, Failure> {
         let from = from as u64;
-        let next =
-            self.with_conversation_at(address, move |driver, address| driver.next_records(address, from));
-        let Some(next) = next.await? else {
+        let Some(next) = self.find_next_records(address, from..posts as u64).await? else {
             return Ok(JsValue::NULL);
         };
         let signed = match next.signed {
@@ -51,6 +53,23 @@ impl EndpointHandle {
 }
 
 impl EndpointHandle {
+    /// Loads the conversation only if it is not in memory, because that forces a commit of its own.
+    async fn find_next_records(
+        &self,
+        address: String,
+        range: Range<u64>,
+    ) -> Result<Option<NextRecords>, Failure> {
+        let (responder, outcome) = oneshot::channel();
+        let wanted = (address.clone(), range.clone());
+        let peek = move |driver: &Driver| drop(responder.send(driver.next_records(&wanted.0, wanted.1)));
+        self.inbox.send(DriverMessage::Peek(Box::new(peek)));
+        if let Ok(Some(next)) = outcome.await {
+            return Ok(Some(next));
+        }
+        self.with_conversation_at(address, |driver, address| driver.next_records(address, range))
+            .await
+    }
+
     async fn read_digests(
         &self,
         id: ConversationId,
@@ -85,15 +104,13 @@ impl Driver {
         }
     }
 
-    fn next_records(&self, address: &str, from: u64) -> Option<NextRecords> {
+    fn next_records(&self, address: &str, range: Range<u64>) -> Option<NextRecords> {
+        let from = range.start;
         let membership = self.find_membership(address)?;
         let conversation_id = *membership.conversation_id();
         let records_max = (CHECKPOINT_DIGESTS_MAX / membership.len()) as u64;
-        let end = self
-            .engine
-            .conversation(&conversation_id)?
-            .records
-            .min(from + records_max);
+        let records = self.engine.conversation(&conversation_id)?.records;
+        let end = range.end.min(records).min(from + records_max);
         let signed = (from..end).try_fold(Vec::new(), |mut signed, position| {
             signed.extend(record_digests(
                 &self.engine.recent_record(&conversation_id, position)?,

@@ -74,6 +74,8 @@ pub(super) enum DriverMessage {
     Acknowledge(DeliveryToken, oneshot::Sender<Result<(), Failure>>),
     /// A closure to run in the driver's loop, typically to read the engine's state.
     Query(Box<dyn FnOnce(&mut Driver)>),
+    /// Like `Query`, but it forces no commit, so the engine may be ahead of the store.
+    Peek(Box<dyn FnOnce(&Driver)>),
     /// A failure outside the driver that must end the endpoint.
     Ended(Failure),
     /// A request to close the endpoint.
@@ -309,6 +311,7 @@ impl Driver {
                 self.batch.force_commit();
                 query(self);
             }
+            DriverMessage::Peek(peek) => peek(self),
             DriverMessage::Ended(failure) => return Err(failure),
             DriverMessage::Close => return Ok(ControlFlow::Break(())),
         }

@@ -24,8 +24,8 @@ function createWorld(t, lengths = {}) {
   const handle = {
     database: () => database,
     is_trusted_timestamp: (line) => world.isTrusted(line),
-    async plan_checkpoint(address, from) {
-      const end = Math.min(lengths[address] ?? 0, from + POSTS_MAX);
+    async plan_checkpoint(address, from, posts) {
+      const end = Math.min(posts, from + POSTS_MAX);
       planned = `${address.slice("agent:".length)} ${from}-${end}`;
       return from < end ? { agentIds: [], end, sha256: "", signed: [planned] } : null;
     },

@@ -121,16 +121,16 @@ export class Checkpointer {
    * Requests and stores a conversation's next checkpoint, unless its first `posts` posts or all of them have one.
    * Resolves with whether it did.
    */
-  #requestNext(address: Address, posts = Infinity): Promise<boolean> {
+  #requestNext(address: Address, posts?: number): Promise<boolean> {
     const backlog = this.#backlog;
     const progress = backlog.progressOf(address);
-    if ((progress.watermark ?? 0) >= posts) return Promise.resolve(false);
+    if (posts !== undefined && (progress.watermark ?? 0) >= posts) return Promise.resolve(false);
     return this.#turn.run(this.#signal, async () => {
       if (progress.watermark === undefined) await this.#readWatermarks(address);
       const from = progress.watermark ?? 0;
-      // Planning would load the conversation, so skip it if the history is known to end here.
-      if (from >= (posts < Infinity ? posts : progress.posts) || !backlog.isCurrent(address, progress)) return false;
-      const request = await this.#handle.plan_checkpoint(address, from);
+      const wanted = posts ?? progress.posts;
+      if (from >= wanted || !backlog.isCurrent(address, progress)) return false;
+      const request = await this.#handle.plan_checkpoint(address, from, Math.max(progress.posts, wanted));
       if (request === null) {
         backlog.forget(address);
         return false;
