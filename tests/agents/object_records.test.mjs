@@ -239,10 +239,15 @@ describe("an AgentObject with onRecord", { concurrency: true, timeout: 12 * DEFA
     await certified("forgetter", lea, 1);
     await assert.rejects(objects.call("forgetter", "forget", lea.address), /the bucket is down/);
     await certified("forgetter", lea, 1);
+    await setFault("forgetter", lea, "stall");
+    const forgetting = objects.call("forgetter", "forget", lea.address);
+    await recordOf("forgetter", lea, ({ fault }) => fault === "stall");
+    await lea.send("agent:forgetter", "one more");
+    await certified("forgetter", lea, 2);
     await setFault("forgetter", lea, null);
-    await objects.call("forgetter", "forget", lea.address);
+    await forgetting;
     const { fault, posts } = (await objects.call("forgetter", "calls", lea.address)).at(-1);
-    assert.deepEqual([fault, posts], [null, [["user:lea", "my secret", true, true]]]);
+    assert.deepEqual([fault, posts.at(-1)], [null, ["user:lea", "one more", true, true]]);
     for (const text of ["my secret", "export_checkpoint"])
       assert.equal(await objects.call("forgetter", "isStored", text), false);
   });

@@ -3,6 +3,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { compare } from "../../target/client-package/dist/evidence/comparison.js";
+import { formatReportChunks } from "../../target/client-package/dist/evidence/report_output.js";
 import { checkExport, fileWarnings, formatReport } from "../../target/client-package/dist/verify.js";
 import { chooseSeed, seededRandom } from "../support/random.mjs";
 import { scaled } from "../support/scale.mjs";
@@ -78,6 +80,39 @@ test("a backdated confirmation marks no post", async () => {
   assert.deepEqual([report.verdict, kindsOf(report)], ["open-ended", [[], []]]);
 });
 
+test("an author cannot spoil their post in an excerpt by having its false `after` certified later", async () => {
+  const { dispute, post, exportNow } = agree();
+  const withheld = dispute.write(BEN);
+  post(BEN, { after: withheld.hash, replyTo: withheld.hash });
+  const marksOfReply = async () => kindsOf(await check(exportNow({ heads: undefined, from: 2 })))[0];
+  assert.deepEqual(await marksOfReply(), ["left-out"]);
+  dispute.certify(dispute.propose(withheld));
+  assert.deepEqual(await marksOfReply(), ["left-out"]);
+});
+
+test("a thief's export with the victim's older confirmation gets a report, in which his own does not count", async () => {
+  const { dispute, checkpoints, post } = agree();
+  const confirmation = dispute.head("confirmation", ANN);
+  dispute.setState(BEN, "retired");
+  post(BEN);
+  const report = await check(dispute.export({ checkpoints, heads: [confirmation, dispute.head("ending", BEN)] }));
+  assert.deepEqual([report.verdict, kindsOf(report)], ["has-warnings", [[], [], ["inactive-signer"]]]);
+  const { complete } = JSON.parse([...formatReportChunks(report, "json")].join(""));
+  assert.deepEqual(
+    complete.map(({ agent }) => agent),
+    [`agent:${nameOf(ANN)}`],
+  );
+});
+
+test("a comparison does not hide a retirement behind the green verdict of an older file", async () => {
+  const { dispute, exportNow } = agree();
+  const older = await check(exportNow());
+  dispute.setState(BEN, "retired");
+  const newer = await check(exportNow());
+  assert.partialDeepStrictEqual(compare(older, newer), { main: 0, hasOtherWarnings: true });
+  assert.equal(compare(newer, newer).hasOtherWarnings, false);
+});
+
 test("a member that the file's timestamp omits is a warning, even if every post is covered", async () => {
   const { dispute, exportNow } = agree();
   dispute.states[BEN] = { state: "unheard of" };
@@ -95,11 +130,13 @@ function* play(dispute, checkpoints, random) {
   const write = () => {
     const [author, hashes] = [pick(MEMBERS), dispute.records.map(({ hash }) => hash)];
     const announced = some(unproposed.filter((post) => post.author !== author)).map(({ hash }) => hash);
+    // A liar's `after` is a post that may be certified later, or never.
+    const after = (random(5) === 0 ? pick(unproposed)?.hash : random(3) > 0 ? hashes.at(-1) : pick(hashes)) ?? null;
     const context = {
       at: (dispute.now + pick([0, 0, 0, 0, -400, -3 * HOUR, 3 * HOUR, 400 * DAY])) * 1_000,
-      after: (random(3) > 0 ? hashes.at(-1) : pick(hashes)) ?? null,
+      after,
       ...(announced.length > 0 && random(2) === 0 && { announced }),
-      ...(hashes.length > 0 && random(6) === 0 && { replyTo: pick(hashes) }),
+      ...(after && random(4) === 0 && { replyTo: pick([after, ...hashes]) }),
     };
     unproposed.push(dispute.write(author, context, random(12) > 0 ? "Hello" : "pay \u202e001"));
   };
@@ -201,7 +238,12 @@ test("a covered post never gets a warning later, and nothing that a retired key 
     for (const _ of play(dispute, checkpoints, random)) {
       for (const { from, clean } of files.filter((file) => file.from < dispute.records.length)) {
         const confirm = (member) =>
-          dispute.head("confirmation", member, undefined, dispute.now + (random(8) > 0 ? 0 : (random(3) - 1) * DAY));
+          dispute.head(
+            "confirmation",
+            member,
+            random(8) > 0 ? undefined : 1,
+            dispute.now + (random(8) > 0 ? 0 : (random(3) - 1) * DAY),
+          );
         const heads = from === 0 ? [...MEMBERS.slice(1).map(confirm), dispute.head("ending", 0)] : undefined;
         const lines = dispute.export({ checkpoints, heads, from });
         try {

@@ -320,8 +320,12 @@ function agreementAfter(change) {
     posts.splice(1, 0, { ...posts[1], ...post("first", "ben", "Thanks") });
     messages.splice(1, 0, { marks });
   }
-  change({ ledger, offer: posts[0], answer: posts[1], marks: messages[1].marks, interject });
-  return findAgreement({ address: "first", posts, report: { messages } }, ledger);
+  const device = { agent: posts[0].author, state: "active" };
+  /** Retires the offer's device during the second that ends at `ms`. */
+  const retire = (ms) => Object.assign(device, { state: "retired", since: new Date(ms - 1_000).toISOString() });
+  change({ ledger, offer: posts[0], answer: posts[1], marks: messages[1].marks, interject, device, retire });
+  const report = { messages, result: { signaturesValid: true, states: [device] } };
+  return findAgreement({ address: "first", posts, report }, ledger);
 }
 
 /** Starts a second conversation before the offer, and certifies a withdrawal in it at `now`. */
@@ -332,6 +336,7 @@ function withdraw(ledger, now, checks) {
 
 for (const [what, change] of Object.entries({
   "its author wrote something else first": ({ interject }) => interject(),
+  "the offer's device is retired once the acceptance has arrived": ({ retire }) => retire(16),
   "the deal is closed afterwards": ({ ledger }) => ledger.close(21),
   "another conversation starts afterwards": ({ ledger }) => invite(ledger, "second", "ann2", ["ann2", "ben"], 21),
   "the deal moves afterwards": ({ ledger }) => withdraw(ledger, 21),
@@ -366,6 +371,8 @@ const replyTo = (hash) => ({ type: "data", value: { conclave: "context", at: 1, 
 for (const [what, change] of Object.entries({
   "is unreliable": ({ answer }) => (answer.isReliable = false),
   "answers an unreliable offer": ({ offer }) => (offer.isReliable = false),
+  "arrived after the offer's device was retired": ({ retire }) => retire(14),
+  "answers a suspended user's offer": ({ device }) => (device.state = "suspended"),
   "was in an earlier record": ({ answer }) => (answer.isNew = false),
   "follows its author's own post that crossed the offer": ({ interject }) => interject({ kind: "crossed" }),
   "follows only its author's own posts": ({ offer }) => (offer.from = "ben"),

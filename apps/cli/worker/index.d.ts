@@ -18,8 +18,8 @@ export interface RouteOptions {
   readonly prefix?: string | undefined;
   /**
    * Identifies the caller using your own session handling. The request includes the URL and headers, but no body. A
-   * client's `credential` arrives in the `authorization` header. A publish or lookup on a WebSocket has the headers of
-   * the handshake.
+   * client's `credential` arrives in the `authorization` header. A call on a WebSocket, such as a publish, has the
+   * headers of the handshake.
    *
    * It runs for every call, so keep it fast. If it throws, the call fails with `UNAVAILABLE`. When this option is set,
    * cross-origin requests are rejected unless `CONCLAVE_ALLOWED_ORIGINS` lists their origin.

@@ -115,9 +115,13 @@ export class Ledger {
     return notes.sort((a, b) => arrivalOf(a) - arrivalOf(b));
   }
 
-  /** Returns false if, before the acceptance, the deal was closed or the offer may have been withdrawn elsewhere. */
-  didOfferStand(address: Address, offer: string, acceptance: string): boolean {
+  /**
+   * Returns false if, before the acceptance, the deal was closed, the offer may have been withdrawn elsewhere, or its
+   * device was retired, at `activeUntil`. The offer is still reliable then, but a thief may have made it.
+   */
+  didOfferStand(address: Address, offer: string, acceptance: string, activeUntil: number): boolean {
     const [first, last] = [offer, acceptance].map((hash) => this.#kv.get<Note>(`note/${address}/${hash}`));
+    if ((last ? arrivalOf(last) : Infinity) > activeUntil) return false;
     const acceptedAt = last?.certifiedAt ?? Infinity;
     const isBetween = (time: number) => time >= (first ? arrivalOf(first) : 0) && time <= acceptedAt;
     const mayWithdraw = (note: Note) => note.device !== "retired" && isBetween(arrivalOf(note));

@@ -71,6 +71,13 @@ export class Agents {
     }, this.#place.client);
   }
 
+  /** Returns the number of checkpoints that an agent has stored for a conversation. */
+  countCheckpoints(name, address) {
+    const count = async (_, [own, other]) =>
+      (await (await agents[own].export(other, { timestamp: false })).text()).split("export_checkpoint").length - 1;
+    return this.#member.run(count, [name, address]);
+  }
+
   file(name) {
     return `${this.#place.folder}/${name}.db`;
   }

@@ -1,5 +1,6 @@
 // Measures what checkpoints add to a post, and how many the Registry can sign.
 
+import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { registerAgent } from "../../support/agents.mjs";
 import { median } from "../../support/counting/budget.mjs";
@@ -8,7 +9,7 @@ import { measureAlternately } from "../support/builds.mjs";
 import { preciseCpuMs } from "../support/cpu.mjs";
 import { isQuick, report, reportTurns, TURN_MS, TURNS, WARM_UP_MS } from "../support/figures.mjs";
 import { LoadGenerator, portAndPid } from "../support/load.mjs";
-import { Conversation, measureCpuMs, newNames } from "./agents.mjs";
+import { Conversation, conversationAddress, measureCpuMs, newNames } from "./agents.mjs";
 
 /** Longer than the pause between two checkpoints, so that each post gets its own. */
 const PAUSE_MS = 1_100;
@@ -55,6 +56,9 @@ async function measureOverhead(machine, members) {
       );
     }
   }
+  const count = ({ names, processes }) => processes[0].countCheckpoints(names[0], conversationAddress(names, names[0]));
+  const [without, stored] = await Promise.all(sides.map(count));
+  assert.ok(without <= 1 && stored > TURNS * PACED_POSTS, `the sides stored ${without} and ${stored} checkpoints`);
   for (const side of sides) await side.stop();
 }
 

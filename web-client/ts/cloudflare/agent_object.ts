@@ -36,7 +36,7 @@ import { MaintenanceRunner, restartMaintenance } from "./maintenance.js";
 import { loopbackBackendOptions } from "./loopback_backend.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
 import { RecordQueue } from "./record_queue.js";
-import { mayHavePendingRecords, pruneRecords, RecordRunner } from "./record_runner.js";
+import { FLUSH_ROUNDS_MAX, mayHavePendingRecords, pruneRecords, RecordRunner } from "./record_runner.js";
 import type { ConversationRecord, RecordContext } from "./record_types.js";
 import { ReplyBudget } from "./reply_budget.js";
 import { type JsonResponse, respondWith } from "./rules/json_response.js";
@@ -65,9 +65,6 @@ const ERASE_WAIT_MS = 5_000;
 
 /** The timeout for `onErase`. Without it, a hung call would keep the agent open forever. */
 const ON_ERASE_MS_MAX = 20_000;
-
-/** How many times `pause` hands over the pending records, because more posts can be certified while it does. */
-const PAUSE_ROUNDS_MAX = 3;
 
 const noTimerHandlerError = () => invalidOptionsError("timers require an `onTimer` method");
 
@@ -346,7 +343,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   async pause(): Promise<void> {
     const hasRecords = this.onRecord !== undefined && this.#identity() !== undefined;
     if (!hasRecords || (this.#awake === undefined && !mayHavePendingRecords(this.ctx.storage))) return this.#close();
-    for (let round = 0; round < PAUSE_ROUNDS_MAX; round += 1) {
+    for (let round = 0; round < FLUSH_ROUNDS_MAX; round += 1) {
       await this.#withAwakeAgent((agent) => agent.flushRecords());
       await this.#close();
       if (!this.#records.isBehind) return;

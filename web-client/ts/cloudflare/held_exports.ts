@@ -4,6 +4,7 @@
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import type { Address } from "../rules/types.js";
+import { hasTable } from "./has_table.js";
 
 const TABLE = "conclave.held-records";
 
@@ -16,10 +17,6 @@ export interface HeldExport {
   /** The position of the export's first post. */
   readonly from: number;
 }
-
-/** Returns whether a table exists. That cannot be cached, because the app may call `deleteAll`. */
-export const hasTable = (sql: Sql, name: string): boolean =>
-  sql.exec("SELECT 1 FROM sqlite_master WHERE name = ?", name).toArray().length > 0;
 
 export function readHeldExport(sql: Sql, address: Address): HeldExport | undefined {
   if (!hasTable(sql, TABLE)) return undefined;

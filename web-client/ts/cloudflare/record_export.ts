@@ -85,17 +85,18 @@ export async function describeVolume(
   const judged = result.posts.map((post, index) => ({
     ...post,
     position: from + index,
+    from: members.find(({ agent }) => agent === post.author)?.user ?? post.author,
     context: readContext(post.content),
     objections: postObjections(report, index),
   }));
   const { positions, waiting } = findNewPosts(judged, progress);
-  const posts = judged.map(({ hash, postId, author, content, position, objections }) => ({
+  const posts = judged.map(({ hash, postId, author, content, position, from: party, objections }) => ({
     hash,
     postId,
     author,
     content,
     position,
-    from: members.find(({ agent }) => agent === author)?.user ?? author,
+    from: party,
     isNew: positions.has(position),
     isReliable: objections.length === 0,
   }));

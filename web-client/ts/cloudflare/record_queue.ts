@@ -5,7 +5,8 @@
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import type { Address } from "../rules/types.js";
-import { deleteHeldExports, hasTable } from "./held_exports.js";
+import { hasTable } from "./has_table.js";
+import { deleteHeldExports } from "./held_exports.js";
 import { dueAfterPost, FAILING_ATTEMPTS, NOTHING_RECORDED, type RecordProgress } from "./rules/records.js";
 
 const TABLE = "conclave.records";

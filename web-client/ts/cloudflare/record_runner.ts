@@ -26,6 +26,12 @@ import { recordGapMs, retryDelayMs } from "./rules/records.js";
 /** The `kv` key of the time of the last reconciliation. It is absent while the agent is open, and after a reset. */
 const RECONCILED_KEY = "conclave.records-reconciled";
 
+/** How many times the pending records are handed over in one go, because more posts can be certified meanwhile. */
+export const FLUSH_ROUNDS_MAX = 3;
+
+const unrecordedError = () =>
+  new ConclaveError("unavailable", "the conversation's latest posts have no record yet", { retryable: true });
+
 /** Returns whether a closed agent may have a record to hand over. */
 export const mayHavePendingRecords = (storage: ObjectStorage): boolean =>
   storage.kv.get(RECONCILED_KEY) === undefined || new RecordQueue(storage).dueAt < Infinity;
@@ -112,10 +118,14 @@ export class RecordRunner {
     for (const address of this.#queue.pending()) while (await this.#attempt(address, signal));
   }
 
-  /** Hands over all that is pending of one conversation, including posts whose events have yet to arrive. */
+  /** Hands over all that is pending of one conversation, including the posts that are certified meanwhile. */
   async #flushBeforeForget(agent: AgentAddress, signal: AbortSignal): Promise<void> {
-    if (await this.#hasPostsBeyond(agent)) this.#onPost(agent);
-    while (await this.#attempt(agent, signal));
+    for (let round = 0; round < FLUSH_ROUNDS_MAX; round += 1) {
+      if (await this.#hasPostsBeyond(agent)) this.#onPost(agent);
+      while (await this.#attempt(agent, signal));
+      if (!(await this.#hasPostsBeyond(agent))) return;
+    }
+    throw unrecordedError();
   }
 
   /**
@@ -125,10 +135,7 @@ export class RecordRunner {
   #endpointDuring({ address, posts }: ConversationRecord): Endpoint {
     const forgetNow = async (agent: AgentAddress): Promise<void> => {
       const recorded = agent === address ? (posts.at(-1)?.position ?? 0) + 1 : undefined;
-      if (await this.#hasPostsBeyond(agent, recorded))
-        throw new ConclaveError("unavailable", "the conversation's latest posts have no record yet", {
-          retryable: true,
-        });
+      if (await this.#hasPostsBeyond(agent, recorded)) throw unrecordedError();
       await forget(internalsOf(this.#endpoint), agent);
     };
     return Object.create(this.#endpoint, { forget: { value: forgetNow } }) as Endpoint;

@@ -3,6 +3,7 @@
  * `AgentObject` needs for itself, so timers are rows in the object's storage and the alarm is set for the earliest.
  * Start at `fireNext`.
  */
+import { hasTable } from "./has_table.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { ConclaveError, invalidOptionsError } from "../rules/errors.js";
 import { isDate } from "../rules/util/type_guards.js";
@@ -182,10 +183,9 @@ export class Timers {
 
   /**
    * Runs a statement and returns its rows. The table does not exist before the first timer is set, or
-   * after the app calls `deleteAll`. That call cannot be observed, so `hasTable` cannot be cached.
+   * after the app calls `deleteAll`.
    */
   #query<Row>(statement: string, ...values: unknown[]): Row[] {
-    const hasTable = this.#sql.exec("SELECT 1 FROM sqlite_master WHERE name = ?", TABLE).toArray().length > 0;
-    return hasTable ? (this.#sql.exec(statement, ...values).toArray() as Row[]) : [];
+    return hasTable(this.#sql, TABLE) ? (this.#sql.exec(statement, ...values).toArray() as Row[]) : [];
   }
 }

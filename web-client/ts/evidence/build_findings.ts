@@ -4,6 +4,7 @@
  * signatures support the answer. Start at `buildFindings`.
  */
 import { formatTime } from "../rules/content/text.js";
+import type { AgentAddress } from "../rules/types.js";
 import type { CompletenessStatement, VerifiedExport } from "./verify.js";
 import { devicesFinding } from "./devices_finding.js";
 import { rankFindings, selectListedMessages } from "./concern_ranking.js";
@@ -11,12 +12,7 @@ import { type FileMatchResult, filesFinding } from "./attachment_matching.js";
 import { inactiveMembers } from "./inactive_signers.js";
 import type { Mark, ReportedMessage } from "./report_messages.js";
 import { findLookalikes, formatNames } from "./member_names.js";
-import {
-  earliestConfirmationMs,
-  hasPendingPosts,
-  misdatedConfirmations,
-  countCoveredPosts,
-} from "./signature_coverage.js";
+import { earliestConfirmationMs, hasPendingPosts, misdatedConfirmations, countVouchedPosts } from "./vouching.js";
 import { signerStatesFinding } from "./signer_states.js";
 import type { Concern, Finding } from "./finding_types.js";
 
@@ -51,7 +47,7 @@ export function buildFindings(
 function contentFinding(result: VerifiedExport): Finding {
   const asked = { topic: "content", question: "Are the messages unchanged?" } as const;
   const signed = "Each message is exactly as its author signed it.";
-  const reaches = result.members.map(({ agent }) => ({ agent, reach: countCoveredPosts(agent, result) }));
+  const reaches = result.members.map(({ agent }) => ({ agent, reach: countVouchedPosts(agent, result) }));
   const short = reaches.filter(({ reach }) => reach < result.posts.length);
   if (short.length === 0) {
     const details = [
@@ -60,16 +56,22 @@ function contentFinding(result: VerifiedExport): Finding {
     return { ...asked, support: "full", answer: "Yes", details };
   }
   const least = Math.min(...short.map(({ reach }) => reach));
+  const inactive = inactiveMembers(result).map(({ agent }) => agent);
+  const failed = short.some(({ agent }) => inactive.includes(agent))
+    ? "cannot be shown to have signed"
+    : "did not sign";
+  const noneText = (agent: AgentAddress): string =>
+    inactive.includes(agent) ? "has no signature in this file that counts" : "has not signed any message in this file";
   return {
     ...asked,
     support: "partial",
     concerns: ["unsigned"],
-    answer: `${formatNames(short, result.members)} did not sign ${least === 0 ? "all of them" : `everything after message ${least}`}`,
+    answer: `${formatNames(short, result.members)} ${failed} ${least === 0 ? "all of them" : `everything after message ${least}`}`,
     details: [
       signed,
       ...reaches.map(({ agent, reach }) =>
         reach === 0
-          ? `${formatNames([{ agent }], result.members)} has not signed any message in this file.`
+          ? `${formatNames([{ agent }], result.members)} ${noneText(agent)}.`
           : `${formatNames([{ agent }], result.members)}'s own signatures cover everything up to message ${reach}.`,
       ),
       `One party can use several names, and could have substituted the later messages for what ${formatNames(short, result.members)} wrote.`,
@@ -144,6 +146,8 @@ function completenessFinding(result: VerifiedExport): Finding {
     const answer = `Not proven: ${formatNames(waiting, members)} had unfinished messages, which this file may leave out`;
     return { ...asked, support: "none", concerns: ["open-end"], answer, details };
   }
+  // The exporter always signs for the last post, but may no longer be active.
+  if (current.length === 0) return { ...asked, support: "none", concerns: ["open-end"], answer: "Not proven", details };
   const isEveryone = current.length === members.length;
   const whose = isEveryone ? "all members" : `${formatNames(current, members)} only`;
   const misfit = postdated.length + stale.length > 0 ? ", but the dates do not match" : "";

@@ -9,6 +9,7 @@ import { formatTime } from "../rules/content/text.js";
 import type { Member } from "../rules/evidence/history_lines.js";
 import { findingConcerns } from "./concern_ranking.js";
 import type { Finding } from "./finding_types.js";
+import { inactiveMembers, withCountedSignatures } from "./inactive_signers.js";
 import { looksAlike } from "./lookalike_names.js";
 import { formatNames } from "./member_names.js";
 import type { Report } from "./report.js";
@@ -44,7 +45,7 @@ export interface Comparison {
   readonly shared: number;
   /** The index of the file whose report is the most relevant: the one that proves more, or an invalid one. */
   readonly main: 0 | 1;
-  /** Whether the page shows the verdict of `main` alone, although the other file has warnings. */
+  /** Whether the page shows the verdict of `main` alone, although the other file has warnings or a retirement. */
   readonly hasOtherWarnings?: boolean;
 }
 
@@ -171,7 +172,7 @@ export function compare(first: Report, second: Report): Comparison {
       "The files are from different conversations",
       "They have different members, so neither says anything about the other.",
     );
-  return compareRecords([first, second], one, other);
+  return compareRecords([first, second], withCountedSignatures(one), withCountedSignatures(other));
 }
 
 type Posts = VerifiedExport["posts"];
@@ -267,9 +268,13 @@ function containedComparison(
   const main = advantage > 0 ? 1 : 0;
   const lesser = main === 0 ? 1 : 0;
   // Only the weaker file may know that a device was stolen, so the other file's verdict must not hide that.
-  const hasOtherWarnings = ownSeverity(reports[lesser]) === "warning";
+  const [mainInactive, lesserInactive] = (main === 0 ? [one, other] : [other, one]).map(inactiveMembers);
+  const showsInactive = lesserInactive?.some(({ agent }) => !mainInactive?.some((known) => known.agent === agent));
+  const hasWarnings = ownSeverity(reports[lesser]) === "warning";
+  const hasOtherWarnings = hasWarnings || showsInactive === true;
+  const why = hasWarnings ? "has warnings, which the summary lists" : "shows that a member is no longer active";
   const covers = hasOtherWarnings
-    ? `File ${lesser + 1} has warnings, which the summary lists. The rest of the report covers file ${main + 1}.`
+    ? `File ${lesser + 1} ${why}. The rest of the report covers file ${main + 1}.`
     : `The report below covers file ${main + 1}.`;
   const common = { notes: [fileNote(reports[lesser], lesser)], ...overlap, main, hasOtherWarnings } as const;
   if (surplus === 0)
@@ -279,13 +284,13 @@ function containedComparison(
       summary: `They may differ in who confirmed where the conversation ends, and when. ${covers}`,
       ...common,
     };
-  const why = (lesser === 0 ? one : other).isExcerpt
+  const relation = (lesser === 0 ? one : other).isExcerpt
     ? `is an excerpt that starts at message ${overlap.starts[main] + 1} of file ${main + 1}`
     : "may be older, or may have been ended early";
   return {
     kind: "longer",
     headline: `File ${main + 1} is longer by ${messagesText(Math.abs(surplus))}`,
-    summary: `It contains every message in file ${lesser + 1}, which ${why}. ${covers}`,
+    summary: `It contains every message in file ${lesser + 1}, which ${relation}. ${covers}`,
     ...common,
   };
 }

@@ -5,6 +5,7 @@
  */
 import { isNoteMarkKind, type InformationalMarkKind, NOTES } from "../rules/display/informational_post_marks.js";
 import type { Concern, Finding } from "./finding_types.js";
+import { inactiveMembers } from "./inactive_signers.js";
 import { unprovenCompletenessText } from "./report_headline.js";
 import type { ReportedMessage } from "./report_messages.js";
 import type { VerifiedExport } from "./verify.js";
@@ -20,7 +21,8 @@ const CONCERN_TEXTS: Readonly<
   "wrong-file": "a supplied file is the wrong one",
   "unchecked-server": "the server has not been checked yet",
   // The next group of concerns: the conversation may have included messages that are not in the file.
-  unsigned: "not every member has signed the whole conversation",
+  unsigned: (result) =>
+    `not every member ${inactiveMembers(result).length > 0 ? "is proven to have" : "has"} signed the whole conversation`,
   "open-end": unprovenCompletenessText,
   "other-posts": "an author claims to have been shown different messages",
   missing: "a reply may answer a message that was replaced or withdrawn",

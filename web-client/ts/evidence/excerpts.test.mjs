@@ -115,11 +115,12 @@ for (const [name, context, kinds, verdict] of [
   ],
   ["had seen a replaced post", { after: hash(1), announced: [REPLACED] }, ["missing"], "has-warnings"],
   ["was shown a replaced post while typing", { after: hash(2), meanwhile: [REPLACED] }, ["missing"], "has-warnings"],
+  // A warning here would appear only once the later post is certified, and would make an earlier excerpt's post worse.
   [
     "claims to follow and quote a later post",
     { after: hash(4), replyTo: hash(4) },
-    ["missing", "stray-reply"],
-    "has-warnings",
+    ["crossed", "left-out"],
+    "open-ended",
   ],
   ["was shown other posts", { after: hash(1), otherPosts: true }, ["other-posts"], "has-warnings"],
 ]) {

@@ -7,15 +7,16 @@ import type { VerifiedExport } from "./verify.js";
 import type { AgentAddress } from "../rules/types.js";
 import { formatTime } from "../rules/content/text.js";
 import type { Concern } from "./finding_types.js";
+import { inactiveMembers } from "./inactive_signers.js";
 import type { ReportedMessage } from "./report_messages.js";
 import { formatList, formatNames } from "./member_names.js";
 import {
   earliestConfirmationMs,
   hasPendingPosts,
   misdatedConfirmations,
-  countCoveredPosts,
+  countVouchedPosts,
   unconfirmedMembers,
-} from "./signature_coverage.js";
+} from "./vouching.js";
 
 /**
  * The maximum number of members in a list of names, other than the list of authors. Above that, the headline gives only
@@ -60,7 +61,7 @@ export function signedBySentences(result: VerifiedExport, isKeyTrusted: boolean)
   const { posts, members } = result;
   if (posts.length === 0) return ["This file has no messages"];
   const authors = members.filter(({ agent }) => posts.some(({ author }) => author === agent));
-  const vouchers = members.filter(({ agent }) => countCoveredPosts(agent, result) >= posts.length);
+  const vouchers = members.filter(({ agent }) => countVouchedPosts(agent, result) >= posts.length);
   const witnesses = vouchers.filter((member) => !authors.includes(member));
   const by = isKeyTrusted ? "by" : "in the name of";
   const authorNames = formatNames(authors, members);
@@ -105,13 +106,14 @@ export function unprovenCompletenessText(result: VerifiedExport): string {
  */
 function excerptCaveatText(result: VerifiedExport): string {
   const { fromFirstPost, existedBefore } = result;
-  const nonSigners = result.members.filter(({ agent }) => countCoveredPosts(agent, result) === 0);
+  const nonSigners = result.members.filter(({ agent }) => countVouchedPosts(agent, result) === 0);
   const sentences = ["Earlier and later messages are left out, and can change what these mean."];
   if (existedBefore)
     sentences.push(`The messages shown were signed no later than ${formatTime(existedBefore)}, by the server's clock.`);
+  const signed = inactiveMembers(result).length > 0 ? "proven to be signed" : "signed";
   if (!fromFirstPost && nonSigners.length > 0)
     sentences.push(
-      `No message here is signed by ${memberNamesText(nonSigners, result)}, who may never have joined the conversation.`,
+      `No message here is ${signed} by ${memberNamesText(nonSigners, result)}, who may never have joined the conversation.`,
     );
   return sentences.join(" ");
 }
@@ -128,7 +130,7 @@ export function completenessText(result: VerifiedExport): string {
   const request =
     asked.length > 0 ? `Ask ${memberNamesText(asked, result)} for their export.` : "Ask for a newer export.";
   // The other members could have replaced anything that a member wrote after the last post that it signed.
-  const isUnsigned = silent.some(({ agent }) => countCoveredPosts(agent, result) < result.posts.length);
+  const isUnsigned = silent.some(({ agent }) => countVouchedPosts(agent, result) < result.posts.length);
   if (isUnsigned) return `A member may just have been offline, but messages could be missing. ${request}`;
   return `Later messages may be missing. ${request}`;
 }

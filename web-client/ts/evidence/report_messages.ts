@@ -156,9 +156,8 @@ function toDatedPost(post: HistoryEntry, transcript: Transcript): PostWithPredec
  */
 function isReplyToPostBeforeExcerpt(post: HistoryEntry, transcript: Transcript): boolean {
   const { after, replyTo } = readContentCached(post.content).context ?? {};
-  return (
-    transcript.isExcerpt && replyTo !== undefined && replyTo === after && transcript.indexOf(replyTo) === undefined
-  );
+  if (!transcript.isExcerpt || replyTo === undefined || replyTo !== after) return false;
+  return (transcript.indexOf(replyTo) ?? Infinity) > post.position;
 }
 
 /**

@@ -5,6 +5,7 @@
  * one.
  */
 import { markHiddenInJson, markHidden } from "../rules/content/hidden_text.js";
+import { withCountedSignatures } from "./inactive_signers.js";
 import type { Report } from "./report.js";
 import { reportSections, shownMessages } from "./report_text.js";
 
@@ -27,7 +28,7 @@ function toJsonReport(report: Report) {
       members: result.members.map(({ agent }) => agent),
       posts: result.posts.length,
       head: result.head,
-      complete: result.completeness,
+      complete: withCountedSignatures(result).completeness,
       existedBefore: result.existedBefore,
       states: result.states,
     }),

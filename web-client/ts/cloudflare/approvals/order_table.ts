@@ -6,6 +6,7 @@
  * The starter's table keeps its name. Otherwise, after a rollback, the app's own code could neither finish the pending
  * orders nor erase a user's.
  */
+import { hasTable } from "../has_table.js";
 import type { ObjectStorage } from "../../hosts/durable_object/storage.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { UserAddress } from "../../rules/types.js";
@@ -78,7 +79,7 @@ export function mergeStarterTable(storage: ObjectStorage): void {
 const tableName = (storage: ObjectStorage): string => (hasOwnTable(storage) ? `"${OWN_TABLE}"` : STARTER_TABLE);
 
 function hasOwnTable({ sql }: ObjectStorage): boolean {
-  return sql.exec("SELECT 1 FROM sqlite_master WHERE name = ?", OWN_TABLE).toArray().length > 0;
+  return hasTable(sql, OWN_TABLE);
 }
 
 /** Returns whether the object has the table that the starter's own code created in 0.8.0. */

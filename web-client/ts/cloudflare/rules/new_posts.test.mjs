@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { findNewPosts } from "./new_posts.ts";
 
-const post = (position, author, objections = [], context = {}) => ({
+const post = (position, from, objections = [], context = {}) => ({
   position,
   hash: `post ${position}`,
-  author,
+  from,
   objections,
   context: { at: 0, after: null, ...context },
 });

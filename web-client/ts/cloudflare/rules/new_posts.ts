@@ -9,17 +9,18 @@ import type { RecordProgress } from "./records.js";
 export interface JudgedPost {
   readonly position: number;
   readonly hash: string;
-  readonly author: string;
+  /** The user or agent that wrote the post. */
+  readonly from: string;
   readonly context: PostContext | undefined;
   /** The result of `postObjections`. */
   readonly objections: readonly string[];
 }
 
-/** Returns whether a post lists later posts, all of them by other members. Its author could hold back one of their own. */
-function hasWaitedForOthers({ context, position, author }: JudgedPost, posts: readonly JudgedPost[]): boolean {
+/** Returns whether a post lists later posts, none of them from its own author, who could have held that back. */
+function hasWaitedForOthers({ context, position, from }: JudgedPost, posts: readonly JudgedPost[]): boolean {
   const listed = [...(context?.announced ?? []), ...(context?.meanwhile ?? [])];
   const later = posts.filter((post) => post.position > position && listed.includes(post.hash));
-  return later.length > 0 && later.every((post) => post.author !== author);
+  return later.length > 0 && later.every((post) => post.from !== from);
 }
 
 /** Returns the positions of a record's new posts, and of those that may be new again in a later record. */

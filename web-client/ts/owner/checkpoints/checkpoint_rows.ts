@@ -3,7 +3,7 @@
  * the oldest, so the first row holds the *watermark*: the number of posts that have a checkpoint.
  */
 import type { Database, RowKey, TableRow } from "../../hosts/host.js";
-import { deleteRowsWithPrefix, readRows } from "../../hosts/row_access.js";
+import { deleteRowsWithPrefix } from "../../hosts/row_access.js";
 import { rowsAfter, rowsWithPrefix } from "../../hosts/row_lookups.js";
 import type { Address } from "../../rules/types.js";
 import { encodeUtf8, rowText, TABLE } from "../key_value_row_store.js";
@@ -55,8 +55,13 @@ export async function readCheckpoints(
   from: number,
   end: number,
 ): Promise<StoredCheckpoint[]> {
-  const rows = await readRows(database, rowsAfter(TABLE, keyOf(address, end), end - from, [SCOPE, address, LAST]));
-  const checkpoints = rows.map(parseCheckpoint);
+  const startingLater = rowsAfter(TABLE, keyOf(address, end), end - from, keyOf(address, from));
+  const startingEarlier = rowsAfter(TABLE, keyOf(address, from + 1), 1, [SCOPE, address, LAST]);
+  let checkpoints: StoredCheckpoint[] = [];
+  await database.transact(false, [TABLE], [startingLater, startingEarlier], (found) => {
+    checkpoints = found.flat().map(parseCheckpoint);
+    return undefined;
+  });
   return checkpoints.filter((checkpoint) => checkpoint.end > from).reverse();
 }
 

@@ -6,6 +6,7 @@ import { CallFailure, localStatus } from "../../backend/transport/status.ts";
 import { RegistryService } from "../../backend/transport/protobuf.ts";
 import { encode } from "../../backend/transport/wire.ts";
 import { MemoryDatabase } from "../../hosts/memory_database.ts";
+import { ConclaveError } from "../../rules/errors.ts";
 import { Log } from "../../rules/log/log.ts";
 import { sleep } from "../../time/timer.ts";
 import { EventHub } from "../event_hub.ts";
@@ -25,6 +26,7 @@ function createWorld(t, lengths = {}) {
     database: () => database,
     is_trusted_timestamp: (line) => world.isTrusted(line),
     async plan_checkpoint(address, from, posts) {
+      if (address === world.damaged) throw new ConclaveError("corrupt", "a stored post is missing");
       const end = Math.min(posts, from + POSTS_MAX);
       planned = `${address.slice("agent:".length)} ${from}-${end}`;
       return from < end ? { agentIds: [], end, sha256: "", signed: [planned] } : null;
@@ -80,6 +82,17 @@ test("a flood cannot starve another conversation, and new posts go before an old
   assert.deepEqual(await world.pass(1_000), []);
   world.goOnline();
   assert.deepEqual(await world.pass(9_000), ["ann 0-150", "ben 0-1", "ann 150-200", "cy 0-150", "cy 150-200"]);
+});
+
+test("steady posting cannot starve an old backlog, and a damaged conversation is not retried", async (t) => {
+  const world = createWorld(t, { [BEN]: 1, [CY]: 1 });
+  world.damaged = BEN;
+  world.open();
+  for (let seconds = 0; seconds < 9; seconds += 1) {
+    world.post(ANN);
+    if ((await world.pass(1_000)).includes("cy 0-1")) world.hasServed = true;
+  }
+  assert.deepEqual([world.hasServed, world.warnings.length], [true, 1]);
 });
 
 test("a failed call is retried quietly, and the next opening resumes at the watermark", async (t) => {

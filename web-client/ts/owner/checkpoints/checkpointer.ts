@@ -44,7 +44,7 @@ export class Checkpointer {
   readonly #signal: AbortSignal;
   readonly #turn = new Semaphore(1);
   /** The state of the background work. It is `unsupported` if the backend is too old to sign checkpoints. */
-  #state: "idle" | "running" | "retrying" | "unsupported" = "idle";
+  #state: "idle" | "running" | "unsupported" = "idle";
 
   /** Starts the background work, which ends when `signal` aborts. */
   constructor(handle: EndpointHandle, connection: Connection, events: EventHub, signal: AbortSignal) {
@@ -105,10 +105,15 @@ export class Checkpointer {
         failures = 0;
         this.#backlog.endTurn(address);
         if (hasCalled) await sleep(PAUSE_MS, this.#signal);
-      } catch (error) {
+      } catch (thrown) {
+        const error = deserializeError(thrown);
         this.#logFailure(error);
-        this.#state = hasCode(error, "unimplemented") ? "unsupported" : "retrying";
-        if (this.#state === "unsupported") return;
+        if (hasCode(error, "unimplemented")) {
+          this.#state = "unsupported";
+          return;
+        }
+        // Retrying a damaged conversation would make all others wait for its backoff.
+        if (hasCode(error, "corrupt")) this.#backlog.forget(address);
         this.#backlog.endTurn(address);
         await sleep(PAUSE_MS, this.#signal);
         await retryDelay(backoffDelayMs((failures += 1), RETRY_MS_MAX), this.#signal);

@@ -69,10 +69,12 @@ const otherAuthors = (transcript: Transcript, index: number): AgentAddress[] =>
 function indexOfAfterPost(transcript: Transcript, index: number, after: string | null): number | PostNotFoundReason {
   if (after === null) return -1;
   const named = transcript.indexOf(after);
-  if (named !== undefined) return named < index ? named : "missing";
+  if (named !== undefined && named < index) return named;
   // An honest author's `after` is certified, so it cannot have been replaced and must precede the cut. That is not true
-  // of the posts in the context's lists, whose absence is still a warning.
+  // of the posts in the context's lists, whose absence is still a warning. A later post with that hash changes nothing,
+  // or the author could put a warning on their own post afterwards, by having it certified.
   if (transcript.isExcerpt) return -1;
+  if (named !== undefined) return "missing";
   if (transcript.hasFirstPost || transcript.isBelowGap(index)) return "missing";
   // The `after` post may precede the loaded range, or may not exist. That matters only if another member's post is
   // loaded above this one.

@@ -13,8 +13,8 @@ import type { Member, TimestampLine } from "./history_lines.js";
 export interface SignerState {
   readonly agent: AgentAddress;
   /**
-   * The signer's state. Only `active` proves that the signatures were made while the agent was in use. The other states
-   * do not prove fraud, because an honest user can sign a post and then retire the device.
+   * The signer's state. Unless it is `active`, only a checkpoint proves that a signature was made while the agent was
+   * in use. No state proves fraud, because an honest user can sign a post and then retire the device.
    *
    * - `retired`: the device had been retired, possibly as lost, or its user had been erased.
    * - `suspended`: the operator had suspended the agent or its user.

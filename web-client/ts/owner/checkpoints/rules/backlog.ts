@@ -9,18 +9,22 @@ export interface CheckpointProgress {
   watermark: number | undefined;
 }
 
+/** One turn in this many goes to the older conversations, so that a steady flow of posts cannot starve them. */
+const OLDER_TURN = 4;
+
 export class CheckpointBacklog {
   readonly #progress = new Map<Address, CheckpointProgress>();
   /** The conversations with a post that has just been certified, in the order of their turns. */
   readonly #recent = new Set<Address>();
-  /** The conversations that may have been left behind earlier. They wait, because a new post has the most to lose. */
+  /** The conversations that may have been left behind earlier. They yield to new posts, which have more to lose. */
   readonly #older = new Set<Address>();
+  #turns = 0;
 
   /** The conversation whose turn it is. */
   get next(): Address | undefined {
     const [recent] = this.#recent;
     const [older] = this.#older;
-    return recent ?? older;
+    return (this.#turns + 1) % OLDER_TURN === 0 ? (older ?? recent) : (recent ?? older);
   }
 
   /** The conversations in which a post has been certified since they were last up to date. */
@@ -64,6 +68,7 @@ export class CheckpointBacklog {
 
   /** Moves a conversation that is still waiting behind the others. */
   endTurn(address: Address): void {
+    this.#turns += 1;
     for (const queue of [this.#recent, this.#older]) if (queue.delete(address)) queue.add(address);
   }
 

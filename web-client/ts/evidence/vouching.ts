@@ -10,7 +10,7 @@ import type { CompletenessStatement, VerifiedExport } from "./verify.js";
  * Returns the number of posts that a member's own signatures cover. A signature on one post also covers all earlier
  * posts, through the hash chain.
  */
-export function countCoveredPosts(member: AgentAddress, { posts, anchors, completeness }: VerifiedExport): number {
+export function countVouchedPosts(member: AgentAddress, { posts, anchors, completeness }: VerifiedExport): number {
   const has = (signers: readonly { readonly agent: AgentAddress }[]) => signers.some(({ agent }) => agent === member);
   const signed = posts.findLast((post) => has(post.actionSigners) || has(post.durabilitySigners));
   return Math.max(
