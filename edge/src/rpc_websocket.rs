@@ -36,8 +36,8 @@ use crate::{
     rpc_call::{RpcCall, bytes_limit},
 };
 
-/// The unary RPCs allowed on the WebSocket, which are those that a post causes. All are safe to retry and have
-/// short responses.
+/// The unary RPCs allowed on the WebSocket, which are those that a post causes. All are safe to retry and
+/// have short responses.
 const SOCKET_RPCS: [&str; 3] = [Publish::PATH, Lookup::PATH, Checkpoint::PATH];
 /// The maximum number of bytes that a WebSocket client may send before it is admitted: enough for its head
 /// frame (the message that carries its headers), plus the same amount for its first subscription update.

@@ -128,12 +128,15 @@ function* play(dispute, checkpoints, random) {
   let proposed;
   let watermark = 0;
   const write = () => {
-    const [author, hashes] = [pick(MEMBERS), dispute.records.map(({ hash }) => hash)];
+    const author = pick(MEMBERS);
+    const hashes = dispute.records.map(({ hash }) => hash);
+    const dates = [0, 0, 0, 0, -3 * HOUR, 3 * HOUR, 400 * DAY].map((offset) => (dispute.now + offset) * 1_000);
+    const beforeLastPost = (dispute.records.at(-1)?.at ?? dates[0]) - 400_000;
     const announced = some(unproposed.filter((post) => post.author !== author)).map(({ hash }) => hash);
     // A liar's `after` is a post that may be certified later, or never.
     const after = (random(5) === 0 ? pick(unproposed)?.hash : random(3) > 0 ? hashes.at(-1) : pick(hashes)) ?? null;
     const context = {
-      at: (dispute.now + pick([0, 0, 0, 0, -400, -3 * HOUR, 3 * HOUR, 400 * DAY])) * 1_000,
+      at: pick([...dates, beforeLastPost, beforeLastPost, beforeLastPost]),
       after,
       ...(announced.length > 0 && random(2) === 0 && { announced }),
       ...(after && random(4) === 0 && { replyTo: pick([after, ...hashes]) }),

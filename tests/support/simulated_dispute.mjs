@@ -46,7 +46,8 @@ export class Dispute {
     ];
     const postId = `pst_${encode(sha256(String((this.#posts += 1))))}`;
     const fields = { authorAgentId: CARDS[author].agentId, content, postId };
-    return { author, fields, hash: changeRecord(POST.actionCertifiedRecord.recordCore, fields, null).postIntentHash };
+    const { postIntentHash: hash } = changeRecord(POST.actionCertifiedRecord.recordCore, fields, null);
+    return { author, at: value.at, fields, hash };
   }
 
   /** Returns the record that would append a post to the history, with only its author's signature. */

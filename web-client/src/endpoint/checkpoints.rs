@@ -95,7 +95,7 @@ impl EndpointHandle {
 }
 
 impl Driver {
-    /// Reports a conversation's number of certified posts. `has_grown` is set if a record has just been stored.
+    /// Reports a conversation's number of certified posts. `has_grown` is set after storing a record.
     pub(super) fn report_history_length(&self, id: &ConversationId, has_grown: bool) {
         if let (Some((address, _)), Some(view)) = (self.address_and_members(id), self.engine.conversation(id))
         {

@@ -102,8 +102,8 @@ impl SignatureIndex {
         }
     }
 
-    /// Returns the records that a checkpoint of `signed` dates, in the file's order. Digests of signatures that
-    /// are not in the file are ignored.
+    /// Returns the records that a checkpoint of `signed` dates, in the file's order. Digests of signatures
+    /// that are not in the file are ignored.
     pub(super) fn dated_by(&self, signed: &[SignatureDigest], membership: &Membership) -> Vec<DatedRecord> {
         let mut listed: LiteMap<u32, u32> = LiteMap::new();
         for found in signed.iter().filter_map(|digest| self.signatures.get(digest)) {

@@ -1,6 +1,6 @@
 //! Verifies the closing lines of an export that has a header: first the checkpoints, then the other members'
-//! signed statements of where the history ends (confirmations), then the exporter's own (the ending), then the
-//! timestamp. An excerpt has only checkpoints and the timestamp.
+//! signed statements of where the history ends (confirmations), then the exporter's own (the ending), then
+//! the timestamp. An excerpt has only checkpoints and the timestamp.
 
 use conclave_crypto::timestamp::Timestamp;
 use conclave_crypto::user::UserId;

@@ -12,7 +12,9 @@ import { sleep } from "../../time/timer.ts";
 import { EventHub } from "../event_hub.ts";
 import { Checkpointer } from "./checkpointer.ts";
 
-const [ANN, BEN, CY] = ["agent:ann", "agent:ben", "agent:cy"];
+const ANN = "agent:ann";
+const BEN = "agent:ben";
+const CY = "agent:cy";
 const POSTS_MAX = 150;
 const RESPONSE = { message: encode(RegistryService.method.checkpoint.output, { states: "{}", time: "now" }) };
 

@@ -12,7 +12,7 @@ export interface ReceiptFacts {
   readonly objections: readonly string[];
   /** The result of `fileWarnings`. */
   readonly warnings: readonly string[];
-  /** Each member's state in the receipt's own timestamp. A checkpoint is not enough, because the action is yet to run. */
+  /** Each member's state in the receipt's own timestamp. A checkpoint is not enough, as the action is yet to run. */
   readonly states: readonly { readonly state: string }[];
   readonly bytes: number;
   /** Whether the receipt has any post besides the proposal and the "Yes". */
