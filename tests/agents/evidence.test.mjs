@@ -93,6 +93,29 @@ test("the `verify` command reports that an export in an older format is too old"
   assert.deepEqual([exit, verdict, headline], [1, "failed", "This file is too old for this checker"]);
 });
 
+test("an endpoint that closes or moves right after a post keeps that post's checkpoint", async () => {
+  const passphrase = "a long passphrase";
+  const withoutCheckpoints = (url, init) =>
+    String(url).endsWith("/Checkpoint") ? new Response(null, { status: 503 }) : fetch(url, init);
+  for (const name of ["closer", "mover"]) {
+    const place = { url: machine.url, name, store: machine.file(`${name}.db`) };
+    const first = await Endpoint.open(place);
+    // The second post falls into the pause that follows the first one's checkpoint.
+    for (const text of ["one", "two"]) await first.send(bob.address, text);
+    const moved = name === "mover" ? await first.transferOut(passphrase) : await first.close();
+    const options = { ...place, fetch: withoutCheckpoints };
+    await using next = await (moved
+      ? Endpoint.transferIn(moved, passphrase, { ...options, store: machine.file("moved.db") })
+      : Endpoint.open(options));
+    const { coverage } = await verify(await next.export(bob.address), key);
+    assert.deepEqual(
+      coverage.map(({ signers }) => signers.length),
+      [2, 2],
+      name,
+    );
+  }
+});
+
 test("a timestamp verifies with the original key after a key rotation that the exporter has not seen", async () => {
   await operate(machine.url, "rotate-key", "--now");
   const file = await alice.export(GROUP);

@@ -119,7 +119,7 @@ test("the chat asks the author of a queued post to come back, and shows others w
   });
   await goOnWithout(ann);
   await assertSays(ben, address, {
-    ".conclave-notice": /^Waiting for ann\b[^|]*$/,
+    ".conclave-notice": /^([^|]* set it aside[^|]* \| )?Waiting for ann\b[^|]*$/,
     ".conclave-outcome": /^Certified \| Certified \| Sent, not certified$/,
   });
 });

@@ -19,6 +19,7 @@ import {
   useIsAutoDownload,
 } from "../../target/client-package/dist/react/chat/post/auto_downloads.js";
 import { useDebouncedGap } from "../../target/client-package/dist/react/chat/use_chat_state.js";
+import { EventHub } from "../../target/client-package/dist/owner/event_hub.js";
 import { checkExport, formatReport, renderReport, severityOf } from "../../target/client-package/dist/verify.js";
 import { DELAYED_LINK, Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { AGENT } from "../support/machine.mjs";
@@ -170,7 +171,10 @@ function assertTerminal(report, position, { parts, quotation, marks }) {
     .filter((file) => file.message === message.number)
     .map(({ number, sha256 }) => `File ${number}, SHA-256 ${sha256}`);
   assert.deepEqual(lines.splice(lines.length - hashes.length), hashes);
-  if (marks.includes("retired")) assert.match(lines.pop() ?? "", /retired/);
+  assert.deepEqual(
+    message.marks.map(({ kind }) => kind),
+    marks,
+  );
   assert.deepEqual(
     lines,
     message.marks.map(({ isWarning, text }) => `${isWarning ? "Warning" : "Note"}: ${text}`),
@@ -215,7 +219,8 @@ async function assertList({ parts, marks }) {
  * and only in readers that display an export's report.
  */
 async function assertAllShow(t, expected, { postsBelow = 0, reportOnly = [] } = {}) {
-  const reported = { ...expected, marks: [...expected.marks, ...reportOnly] };
+  const marks = expected.marks.map((kind) => (kind === "retired" ? "inactive-signer" : kind));
+  const reported = { ...expected, marks: [...marks, ...reportOnly] };
   const report = await checkExport(await ann.export(ben.address), { key: await ann.registryKey() });
   const position = report.messages.length - 1 - postsBelow;
   for (const [name, page] of Object.entries(PAGES))
@@ -465,6 +470,8 @@ test("the plain starter shows when a pending post needs its author to be online 
 
 // This test retires Ben's device, which ends the conversation that the tests above share.
 test("every reader marks a post from a retired device", async (t) => {
+  // Keep the post from getting a checkpoint until the export, which follows the retirement.
+  t.mock.method(EventHub.prototype, "onHistoryLength", () => undefined);
   await say(ben, "Pay to my new account", { replyTo: UNKNOWN_HASH });
   await retireDevice(ben);
   await listDevices(ann, ben.user, { maxAgeMs: 0 });

@@ -164,8 +164,8 @@ export class Assistant extends RealAssistant {
     return this.withEndpoint((endpoint) => {
       const { excerpt } = endpoint;
       endpoint.excerpt = async (...args) => {
-        const { file } = await excerpt(...args);
-        return { file: new Blob([(await file.text()).replace(/"signature":"..../g, '"signature":"AAAA')]) };
+        const { file, states } = await excerpt(...args);
+        return { states, file: new Blob([(await file.text()).replace(/"signature":"..../g, '"signature":"AAAA')]) };
       };
       this.#undo = () => void (endpoint.excerpt = excerpt);
     });

@@ -202,6 +202,9 @@ test("a tab that becomes visible after a logout hides everything until its user 
     document.querySelector("textarea").focus();
     document.execCommand("insertText", false, "secret draft");
   });
+  // An unsaved draft would make the browser ask before the reload.
+  const readValues = async () => JSON.stringify([...(await window.endpoint.values.list(""))]);
+  await eventually("the draft to be saved", async () => (await tab.evaluate(readValues)).includes("secret draft"));
   await storeElsewhere({ token: null });
   await assertHidden(tab);
   assert.equal(await send(tab, "by the next person"), "unauthenticated");

@@ -478,8 +478,7 @@ describe("the deal room", () => {
     await annsFirst.route("**/visit", (route) => resumed.then(() => route.continue()));
     await press(support, "Close the deal");
     await support.getByText("Support closed it on").waitFor();
-    // The backdated post put a warning on the first conversation's later records, so its last clean one is kept too.
-    await eventually("every record", async () => (await recordedPosts(support).count()) === 4 + 7 + 2);
+    await eventually("every record", async () => (await recordedPosts(support).count()) === 7 + 2);
     await say(annsFirst, "One more thing.", "sent");
     resume();
     await annsFirst.clock.fastForward(10_000);

@@ -92,7 +92,8 @@ test("the assistant sends a file under Sentry, and the traces contain no content
   await dana.send(assistant, "I need chairs");
   const { load } = conversation(dana, assistant);
   await until("the answer", async () => (await load()).rows.some((row) => row.text.includes("your 3 words")));
-  const [file] = (await load()).rows.flatMap((row) => row.files);
+  // The answer can overtake the post with the file, which waits in the outbox for its upload.
+  const file = await until("the file", async () => (await load()).rows.flatMap((row) => row.files)[0]);
   assert.equal(await (await dana.download(file)).text(), "Oak & Iron");
   assert.equal(await (await app.fetch("/api/bucket")).json(), 1);
   await until("traces of the Worker and of an object", () => /api\/assistant/.test(reports) && /SELECT /.test(reports));

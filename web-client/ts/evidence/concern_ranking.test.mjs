@@ -70,7 +70,7 @@ const PHOTO = ["ben", [{ type: "data", value: { ...FILE, key: "A".repeat(43) } }
 const YES = ["ann", "Yes", { after: hash(1) }];
 const CROSSED = ["ann", "Yes"];
 const ASK_RETIRED =
-  "The device of ben was retired on 21 October 2026, 12:00:00 UTC. A member may just have been offline, but messages could be missing. Ask ben for their export.";
+  "The device of ben was retired on 21 October 2026, 12:00:00 UTC. Messages could be missing. Ask ben for their export.";
 const COMPLETE = "Complete as of 21 October 2026, 12:00:00 UTC.";
 const ASK_ANN = "Later messages may be missing. Ask ann for their export.";
 const WARNED = "Do not rely on this file until you have read the warnings in this report.";

@@ -107,7 +107,7 @@ const CAVEAT = "Only the server vouches for the names.";
 const LIMITS = [
   "Who is behind a name. One party can use several names. A name belongs to whichever person or program holds its key, and the server's operator can issue any name.",
   "That a message is true, or that the others read it or agree with it. Their software signs and stores messages automatically.",
-  "When each message was written. A message's date is only its author's claim, and the server proves only a time by which it was signed.",
+  "When each message was written. A message's date is only its author's claim.",
   "That no key was stolen. A file cannot show whether a device was retired after the file was timestamped.",
   "What was said later, or in other conversations.",
 ];

@@ -105,10 +105,11 @@ export function unprovenCompletenessText(result: VerifiedExport): string {
  * part.
  */
 function excerptCaveatText(result: VerifiedExport): string {
-  const { fromFirstPost, existedBefore } = result;
+  const { fromFirstPost, existedBefore, coverage, posts } = result;
   const nonSigners = result.members.filter(({ agent }) => countVouchedPosts(agent, result) === 0);
   const sentences = ["Earlier and later messages are left out, and can change what these mean."];
-  if (existedBefore)
+  // Each dated message gives its own time, which is earlier.
+  if (existedBefore && posts.some((_, index) => coverage[index]?.signedBefore === undefined))
     sentences.push(`The messages shown were signed no later than ${formatTime(existedBefore)}, by the server's clock.`);
   const signed = inactiveMembers(result).length > 0 ? "proven to be signed" : "signed";
   if (!fromFirstPost && nonSigners.length > 0)
@@ -131,6 +132,7 @@ export function completenessText(result: VerifiedExport): string {
     asked.length > 0 ? `Ask ${memberNamesText(asked, result)} for their export.` : "Ask for a newer export.";
   // The other members could have replaced anything that a member wrote after the last post that it signed.
   const isUnsigned = silent.some(({ agent }) => countVouchedPosts(agent, result) < result.posts.length);
+  if (isUnsigned && inactiveMembers(result).length > 0) return `Messages could be missing. ${request}`;
   if (isUnsigned) return `A member may just have been offline, but messages could be missing. ${request}`;
   return `Later messages may be missing. ${request}`;
 }

@@ -221,7 +221,10 @@ export const OPERATIONS = {
   ),
   // Marks the store as moved and stops its agent, for `Endpoint.transferOut`. This is unrelated to retiring a user's
   // device.
-  retire: defineOperation([String], ({ handle }, url) => handle.mark_transferred_out(url)),
+  retire: defineOperation([String], async ({ handle, checkpoints }, url) => {
+    await checkpoints.flush();
+    await handle.mark_transferred_out(url);
+  }),
   clockOffset: defineOperation([], ({ transport }) => transport.clockOffsetMs()),
   statistics: defineOperation([], ({ connection }) => connection.counters.get()),
   clearStatistics: defineOperation([], ({ connection }) => connection.counters.clear()),

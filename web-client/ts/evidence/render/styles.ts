@@ -129,7 +129,7 @@ const PRINT = `
   .conclave-report h2, .conclave-report .report-verdict h2[data-sign] { font-size: 1.1em; }
   .conclave-report .report-verdict { padding: 0.5em 0.75em; }
   .conclave-report .report-messages > ol > li { margin-top: 0.75em; }
-  .conclave-report .report-byline > p { flex-basis: auto; }
+  .conclave-report .report-byline > p { flex-basis: auto; font-size: 7.5pt; }
   .conclave-report :is(.report-verdict > p, .report-outcome > .report-quiet, .report-mark) { font-size: 0.9em; }
   .conclave-report blockquote { padding-block: 0.25em; }
   .conclave-report .report-block:not(:only-child) { content-visibility: visible; }
