@@ -279,10 +279,10 @@ describe("the starter assistant's receipts", () => {
     await retireDevice(phone, laptop.address);
 
     const [{ id }] = await ordersOf(phone);
-    const { verdict, headline, advice, messages } = await reportOn(phone, { hash: id });
+    const { verdict, headline, messages } = await reportOn(phone, { hash: id });
     assert.equal(verdict, "open-ended");
     assert.match(headline, /signed by assistant and gus@example\.org/);
-    assert.match(advice[0], /signed no later than /);
+    for (const { provenTime } of messages) assert.match(provenTime, /^Signed no later than /);
     assert.deepEqual(
       messages.map(({ parts, marks }) => [parts[0].text.replace(/A-\d+/, "A"), marks.map(({ kind }) => kind)]),
       [
