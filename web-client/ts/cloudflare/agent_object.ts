@@ -8,7 +8,7 @@
  * such period of activity is called an *opening*.
  */
 import { DurableObject } from "cloudflare:workers";
-import { ConclaveError, hasCode, invalidOptionsError } from "../rules/errors.js";
+import { hasCode, invalidOptionsError, unavailableError } from "../rules/errors.js";
 import { errorFields, type LogFields } from "../rules/log/line.js";
 import wasm from "../conclave_web_client_bg.wasm";
 import type { ConversationCache } from "../endpoint/conversation_cache.js";
@@ -348,9 +348,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
       await this.#close();
       if (!this.#records.isBehind) return;
     }
-    throw new ConclaveError("unavailable", "the agent is paused, but its latest posts have no record yet", {
-      retryable: true,
-    });
+    throw unavailableError("the agent is paused, but its latest posts have no record yet");
   }
 
   /** Marks the agent as paused, and waits for it to close. */

@@ -1,5 +1,5 @@
 /** Makes one attempt to hand a conversation's next record to the app. Start at `handOverRecord`. */
-import { ConclaveError } from "../rules/errors.js";
+import { unavailableError } from "../rules/errors.js";
 import { isDevice } from "../rules/users/principal.js";
 import { abortable } from "../rules/util/abort.js";
 import { withDeadline } from "../time/timer.js";
@@ -68,8 +68,6 @@ export async function handOverRecord(
   const posts = from + described.posts.length;
   return { total, progress: { posts, volumeStart: from, volumeBytes: file.size, files: downloads.tracked, waiting } };
 }
-
-const unavailableError = (message: string) => new ConclaveError("unavailable", message, { retryable: true });
 
 /** Throws unless the posts that were certified during the attempt, after the first `total`, have checkpoints too. */
 function requireCheckpoints({ posts, report: { result } }: RecordWithoutFiles, total: number): void {

@@ -5,7 +5,7 @@ import { internalsOf } from "../endpoint/internals.js";
 import { checkExport } from "../evidence/check_export.js";
 import { fileWarnings, postObjections } from "../evidence/reliance.js";
 import { readContext } from "../rules/content/read.js";
-import { ConclaveError } from "../rules/errors.js";
+import { ConclaveError, unavailableError } from "../rules/errors.js";
 import type { Address, HistoryEntry } from "../rules/types.js";
 import { describeError } from "../rules/util/foreign_error.js";
 import type { ConversationRecord } from "./record_types.js";
@@ -44,8 +44,7 @@ async function awaitCheckpoints({ endpoint, address, signal }: RecordSource, pos
     .client.call("checkpoint", [address, posts], signal)
     .catch((cause: unknown) => {
       signal.throwIfAborted();
-      const message = `the Registry did not provide a checkpoint (${describeError(cause)})`;
-      throw new ConclaveError("unavailable", message, { retryable: true, cause });
+      throw unavailableError(`the Registry did not provide a checkpoint (${describeError(cause)})`, cause);
     });
 }
 
@@ -68,7 +67,7 @@ export async function exportVolume(source: RecordSource, progress: RecordProgres
   if (from > 0 || end < total)
     return { from, file: (await endpoint.excerpt(address, { from, to: end - 1, signal })).file };
   const file = await endpoint.export(address, { signal });
-  if (file.timestamp === undefined) throw new ConclaveError("unavailable", file.missing.join(" "), { retryable: true });
+  if (file.timestamp === undefined) throw unavailableError(file.missing.join(" "));
   return { from, file };
 }
 

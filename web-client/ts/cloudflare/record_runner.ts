@@ -10,7 +10,7 @@ import { forget } from "../endpoint/forget.js";
 import { internalsOf } from "../endpoint/internals.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { checkAgentAddress } from "../rules/addresses.js";
-import { ConclaveError, hasCode } from "../rules/errors.js";
+import { hasCode, unavailableError } from "../rules/errors.js";
 import type { LogFields } from "../rules/log/line.js";
 import type { Address, AgentAddress } from "../rules/types.js";
 import { Semaphore } from "../rules/util/semaphore.js";
@@ -29,8 +29,7 @@ const RECONCILED_KEY = "conclave.records-reconciled";
 /** How many times the pending records are handed over in one go, because more posts can be certified meanwhile. */
 export const FLUSH_ROUNDS_MAX = 3;
 
-const unrecordedError = () =>
-  new ConclaveError("unavailable", "the conversation's latest posts have no record yet", { retryable: true });
+const unrecordedError = () => unavailableError("the conversation's latest posts have no record yet");
 
 /** Returns whether a closed agent may have a record to hand over. */
 export const mayHavePendingRecords = (storage: ObjectStorage): boolean =>

@@ -78,6 +78,10 @@ export const storageFullError = (cause?: unknown): ConclaveError =>
 export const signedOutError = (options?: ConclaveErrorOptions): ConclaveError =>
   new ConclaveError("unauthenticated", "this device's user is signed out: sign in again as the same user", options);
 
+/** Creates the error for something that is missing now, and that a later attempt may get. */
+export const unavailableError = (message: string, cause?: unknown): ConclaveError =>
+  new ConclaveError("unavailable", message, { retryable: true, cause });
+
 /** Returns whether `thrown` is a {@link ConclaveError} with one of the given codes. */
 export function hasCode(thrown: unknown, ...codes: readonly ErrorCode[]): thrown is ConclaveError {
   return thrown instanceof ConclaveError && codes.includes(thrown.code);

@@ -3,7 +3,7 @@
  * one exchange, such as an approval, without disclosing the rest of the conversation (decision 0039).
  */
 import { canonicalAddress, checkAddress } from "../../rules/addresses.js";
-import { ConclaveError, hasCode, invalidOptionsError } from "../../rules/errors.js";
+import { hasCode, invalidOptionsError, unavailableError } from "../../rules/errors.js";
 import { readDescriptor, type TimestampLine } from "../../rules/evidence/history_lines.js";
 import { type SignerState, signerStates } from "../../rules/evidence/signer_states.js";
 import type { Address } from "../../rules/types.js";
@@ -31,9 +31,6 @@ export interface Excerpt {
   /** Each member's state according to the file's timestamp. */
   readonly states: readonly SignerState[];
 }
-
-const unavailableError = (message: string, cause?: unknown) =>
-  new ConclaveError("unavailable", message, { retryable: true, cause });
 
 /** @internal */
 export async function exportExcerpt(
