@@ -468,7 +468,7 @@ describe("a chat embedded in an app's page", () => {
     assert.deepEqual([await posts.count(), await field.count()], [0, 0]);
     await page.getByText("Hidden", { exact: true }).click();
     await page.getByRole("button", { name: /ben.* and .*cem/ }).waitFor();
-    await press(page, "Show group");
+    await press(page, "Show conversation");
     await page.locator(".conclave-first-new + .conclave-post", { hasText: "While hidden" }).waitFor();
 
     await cem.send("group:ann,dan", "Join us");

@@ -28,6 +28,7 @@ import {
   shouldOfferHide,
   composerMode,
 } from "./rules/notice_banners.js";
+import { findWitnesses } from "./rules/witnesses.js";
 import { Alert } from "./async_action.js";
 import { Timeline } from "./timeline/timeline.js";
 import { useReplaceConversation } from "./use_replace_conversation.js";
@@ -58,6 +59,21 @@ export interface ChatProps extends ChatAppearance {
    * hidden. Other members are not notified.
    */
   readonly isEnded?: boolean | undefined;
+  /**
+   * Whether your app expects this conversation, so that the chat accepts an invitation to it without asking. That makes
+   * all members known, so **set it only if your app chose or checked them,** never for any address from a link or the
+   * list.
+   *
+   * It never lifts a block. The user is still asked if a member's key has changed, if a device is unaccepted, retired
+   * or suspended, or if accepting fails.
+   */
+  readonly isExpected?: boolean | undefined;
+  /**
+   * The members that only sign and store the posts. The header and the statuses then name just the people, and a toggle
+   * in the header says who else can read the posts. A witness is still named on its own posts, in warnings and in a
+   * post's expanded details. Devices, and agents that are not members, are ignored.
+   */
+  readonly witnesses?: readonly AgentAddress[] | undefined;
   /** Whether to focus the message field when a conversation opens. Ignored on touch screens. */
   readonly autoFocus?: boolean | undefined;
   /**
@@ -122,9 +138,9 @@ export interface ChatProps extends ChatAppearance {
  */
 export function Chat(props: ChatProps): ReactNode {
   const { address, className = "", children } = props;
-  const presenter = usePresenter(props);
-  const { labels } = presenter;
   const [{ error }, { lastAddress: own }] = useSession((state) => state);
+  const presenter = usePresenter(props, findWitnesses(props.witnesses, address, own));
+  const { labels } = presenter;
   const { effect, attachRef, handlers } = useFileDrop();
   return (
     <div ref={injectStyles} className={`conclave-chat ${className}`} {...handlers}>
@@ -161,12 +177,13 @@ interface ConversationProps extends ChatProps {
 }
 
 function Conversation(props: ConversationProps): ReactNode {
-  const { address, own, presenter, isEnded: isEndedByApp = false, autoFocus = false } = props;
+  const { address, own, presenter, isEnded: isEndedByApp = false, isExpected = false, autoFocus = false } = props;
+  const { witnesses } = presenter;
   const view = useConversation(address);
   const reading = useReadProgress(view);
   const { scroller, isLoadingUnread, missed, goToMissed, dismissMissed, getShown } = reading;
   const send = useSendUntilRendered(reading.send, view.rows);
-  const facts = useChatState(address, own, { view, isEndedByApp, isLoadingUnread, missed });
+  const facts = useChatState(address, own, isExpected, { view, witnesses, isEndedByApp, isLoadingUnread, missed });
   const notices = selectNotices(facts);
   // The app's custom cards (see `renderData`) and the message field share these props for sending posts.
   const sender = { address, writing: composerMode(facts), getShown, send };

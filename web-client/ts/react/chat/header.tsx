@@ -1,15 +1,16 @@
 /**
- * The chat's header: the members' names, the buttons that act on the whole conversation, and the results of those
- * actions.
+ * The chat's header: the people's names, who else can read their posts, the buttons that act on the whole conversation,
+ * and the results of those actions.
  */
 import type { ReactNode } from "react";
-import { isViewerDevice, distinctParties } from "../../conversations/rules/membership.js";
+import { otherParties } from "../../conversations/rules/membership.js";
 import type { ConversationSnapshot } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../views/types.js";
 import { useReadableEndpoint } from "../provider.js";
 import { ExportPanel, useExport } from "./export.js";
 import { Avatars, PartyNames, ConversationTitle } from "./party_names.js";
 import type { ChatPresenter } from "./presenter.js";
+import { withoutWitnesses } from "./rules/witnesses.js";
 import { Alert, Button, useAsyncAction } from "./async_action.js";
 
 interface HeaderProps {
@@ -28,9 +29,9 @@ interface HeaderProps {
 
 export function Header(props: HeaderProps): ReactNode {
   const { view, title, titleId, canBlock, canHide, verifyUrl, keepFocus, presenter } = props;
-  const { labels } = presenter;
+  const { labels, witnesses } = presenter;
   const endpoint = useReadableEndpoint();
-  const others = distinctParties(view.members.filter((one) => endpoint && !isViewerDevice(one, endpoint)));
+  const others = endpoint ? withoutWitnesses(otherParties(view.members, endpoint), witnesses) : [];
   const exporting = useExport(view, presenter);
   const dismissal = useAsyncAction(presenter);
   return (
@@ -48,6 +49,12 @@ export function Header(props: HeaderProps): ReactNode {
         <Button label={labels.export} onPress={exporting.start} isDisabled={!exporting.canStart} />
         {props.children}
       </div>
+      {witnesses.length > 0 && (
+        <details className="conclave-witnesses">
+          <summary>{labels.whoElseCanRead}</summary>
+          {labels.witnessesCanRead(presenter.formatNames(witnesses))}
+        </details>
+      )}
       <Alert text={dismissal.failure} />
       <div className="conclave-export" aria-live="polite">
         <ExportPanel

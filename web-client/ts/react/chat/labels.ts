@@ -29,6 +29,8 @@ export interface ChatLabels {
   readonly you: string;
   /** Returns the last item of a shortened list of members or files, such as "5 others". `count` is at least 2. */
   readonly others: (count: number) => string;
+  /** Returns the phrase that replaces `names` in a status that concerns only witnesses, such as "the witnesses". */
+  readonly witnesses: (count: number) => string;
   /** Returns the message to show for an error. Translate a `ConclaveError` by its `code`. */
   readonly error: (error: unknown) => string;
   /** The placeholder shown while posts, conversations or a picture are loading. */
@@ -72,6 +74,10 @@ export interface ChatLabels {
   readonly chooseConversation: string;
   /** The chat's title while its members are unknown, for example when the conversation is on another device. */
   readonly untitled: string;
+  /** The label of the toggle in the header that reveals `witnessesCanRead`. Shown only if there are witnesses. */
+  readonly whoElseCanRead: string;
+  /** Returns the explanation that the named witnesses can read the posts. */
+  readonly witnessesCanRead: (names: string) => string;
   /** The screen reader label of the list of posts. */
   readonly posts: string;
   /** The screen reader description of the keyboard controls in the list of posts. */
@@ -481,6 +487,7 @@ export const CHAT_LABELS: ChatLabels = {
   nameTag: (party) => (isAgent(party) ? "agent" : undefined),
   you: "You",
   others: (count) => `${count} others`,
+  witnesses: (count) => (count === 1 ? "a witness" : "the witnesses"),
   error: errorText,
   loading: "Loading…",
 
@@ -502,6 +509,9 @@ export const CHAT_LABELS: ChatLabels = {
 
   chooseConversation: "Choose a conversation",
   untitled: "Conversation",
+  whoElseCanRead: "Who else can read this?",
+  witnessesCanRead: (names) =>
+    `This conversation is witnessed by ${names}. A witness is a program that signs and stores the posts, and whoever runs it can read them and their attachments.`,
   posts: "Posts",
   keyboardHelp:
     "Press Tab to go to the newest post, the up and down arrows to move between posts, and Enter to see who has signed.",
@@ -634,13 +644,13 @@ export const CHAT_LABELS: ChatLabels = {
   blocked: "You have blocked this contact on this device.",
   unblock: "Unblock",
   groupBlocked:
-    "You have blocked a member of this group, so this device does not show or sign its posts. Unblock them to take part.",
+    "You have blocked a member of this conversation, so this device does not show or sign its posts. Unblock them to take part.",
   hide: "Hide",
   groupHidden:
-    "This group is hidden. This device keeps signing its posts so that the others can continue, but they do not count as seen by you.",
-  unhide: "Show group",
+    "This conversation is hidden. This device keeps signing its posts so that the others can continue, but they do not count as seen by you.",
+  unhide: "Show conversation",
   groupMuted:
-    "This group is muted, because you have blocked one of its members. If you unmute it, their posts can notify you too.",
+    "This conversation is muted, because you have blocked one of its members. If you unmute it, their posts can notify you too.",
   unmute: "Unmute",
   storageLimitReached: "This conversation has reached its storage limit on this device, so new posts are on hold.",
   raiseLimit: "Raise limit",

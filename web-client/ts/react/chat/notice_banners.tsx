@@ -24,7 +24,7 @@ function noticeText(notice: Notice, presenter: ChatPresenter): string | undefine
       return labels.newDevice(presenter.formatName(notice.from));
     case "waitingForMembers":
       return labels.waitingForMembers(
-        presenter.formatShortNames(notice.members),
+        presenter.formatPeople(notice.members),
         notice.since === undefined ? undefined : presenter.formatTime(notice.since),
         notice.enough,
       );

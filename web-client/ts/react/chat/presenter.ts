@@ -5,6 +5,7 @@ import type { Party } from "../../rules/types.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import type { InvalidValueHandler } from "./rules/app_callbacks.js";
 import { mergeCustomLabels } from "./rules/custom_labels.js";
+import { withoutWitnesses } from "./rules/witnesses.js";
 import { CHAT_LABELS, type ChatLabels } from "./labels.js";
 
 /** The props that {@link Chat} and {@link ConversationList} share. */
@@ -50,6 +51,8 @@ function validateLocales(locale: string | undefined, onInvalid: InvalidValueHand
 
 export class ChatPresenter {
   readonly labels: ChatLabels;
+  /** The members that the app has named as witnesses. */
+  readonly witnesses: readonly Party[];
   readonly #locales: string[];
   readonly #onInvalid: InvalidValueHandler;
   readonly #lists: Intl.ListFormat;
@@ -58,8 +61,14 @@ export class ChatPresenter {
   readonly #times: Partial<Record<keyof typeof DATE_PARTS, Intl.DateTimeFormat>> = {};
   readonly #sizes: Partial<Record<"kilobyte" | "megabyte", Intl.NumberFormat>> = {};
 
-  constructor({ labels, locale }: ChatAppearance, today: Date, onInvalid: InvalidValueHandler) {
+  constructor(
+    { labels, locale }: ChatAppearance,
+    today: Date,
+    onInvalid: InvalidValueHandler,
+    witnesses: readonly Party[] = [],
+  ) {
     this.labels = mergeCustomLabels(CHAT_LABELS, labels, onInvalid);
+    this.witnesses = witnesses;
     this.#locales = validateLocales(locale, onInvalid);
     this.#onInvalid = onInvalid;
     this.#today = today;
@@ -92,6 +101,13 @@ export class ChatPresenter {
 
   formatShortNames(parties: readonly Party[]): string {
     return this.formatShortList(parties, (party) => this.formatName(party));
+  }
+
+  /** Like `formatShortNames`, but omits witnesses. If that leaves nobody, it refers to them without their names. */
+  formatPeople(parties: readonly Party[]): string {
+    const people = withoutWitnesses(parties, this.witnesses);
+    if (people.length === 0 && parties.length > 0) return this.labels.witnesses(parties.length);
+    return this.formatShortNames(people);
   }
 
   /** Formats a timestamp as a time of day, adding the date unless it is today. */

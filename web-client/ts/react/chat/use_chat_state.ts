@@ -14,8 +14,10 @@ import type { ConversationSnapshot, Row } from "../../conversations/rules/types.
 import { useConnection, useEndpoint } from "../provider.js";
 import { useLive } from "../use_live.js";
 import { useIsOverdue } from "./post/post_status.js";
+import { canAcceptUnasked } from "./rules/expected_invitation.js";
 import { type ChatState, type ConversationWarnings, conversationWarnings } from "./rules/notice_banners.js";
 import { findStalledPosts, stalledInMs } from "./rules/stalled_posts.js";
+import { useExpectedInvitation } from "./use_expected_invitation.js";
 import { useIsUnchangedFor } from "./use_is_unchanged_for.js";
 
 /**
@@ -87,18 +89,21 @@ function useLogInvalidAddress({ error }: ConversationSnapshot): void {
 export function useChatState(
   address: Address,
   own: AgentAddress | undefined,
-  known: Pick<ChatState, "view" | "isEndedByApp" | "isLoadingUnread" | "missed">,
+  isExpected: boolean,
+  known: Pick<ChatState, "view" | "witnesses" | "isEndedByApp" | "isLoadingUnread" | "missed">,
 ): ChatState {
   const { view } = known;
   useLogInvalidAddress(view);
   // Once one of the user's posts is overdue, later ones will wait behind it, so they are counted immediately.
   const isOverdue = useIsOverdue(view.rows.find(({ author, status }) => author === own && status !== "certified"));
+  const warnings = useWarnings(address);
   return {
     ...known,
     own,
     view: { ...view, gap: useDebouncedGap(view) },
     connection: useConnection(),
-    warnings: useWarnings(address),
+    warnings,
+    acceptance: useExpectedInvitation(address, isExpected && canAcceptUnasked(view, warnings)),
     stalledPosts: useStalledPosts(view, own),
     postsNeedingYou: isOverdue ? postsNeedingAuthor(own, view.rows, view.members).length : 0,
   };

@@ -2,7 +2,7 @@
  * Provides the set of a conversation's pictures that may be downloaded automatically. That depends on who sent each
  * picture, so this file also loads the contacts.
  */
-import { createContext, type ReactNode, useContext, useEffect, useMemo, useState } from "react";
+import { createContext, type ReactNode, useContext, useEffect, useMemo } from "react";
 import { LiveValue, watchEvents } from "../../../views/live_value.js";
 import type { LoadState } from "../../../conversations/rules/load_state.js";
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
@@ -13,6 +13,7 @@ import type { Contact } from "../../../rules/types.js";
 import { useEndpoint } from "../../provider.js";
 import { useLive } from "../../use_live.js";
 import { picturesToAutoDownload, likelyPictures } from "../rules/picture_loading.js";
+import { useStableSet } from "../use_stable_set.js";
 
 const Files = /* @__PURE__ */ createContext<ReadonlySet<FilePart> | undefined>(undefined);
 
@@ -54,17 +55,6 @@ function useContacts(rows: readonly Row[], withFiles: readonly Row[]): readonly 
   return contacts;
 }
 
-/**
- * Returns the previous set as long as `next` has the same elements. Otherwise every new signature on a post would
- * re-render all pictures.
- */
-function useStableSet<T>(next: ReadonlySet<T>): ReadonlySet<T> {
-  const [kept, setKept] = useState(next);
-  if (kept.size === next.size && [...next].every((item) => kept.has(item))) return kept;
-  setKept(next);
-  return next;
-}
-
 interface AutoDownloadsProviderProps {
   readonly view: ConversationSnapshot;
   readonly children: ReactNode;
@@ -80,6 +70,7 @@ export function AutoDownloadsProvider({
     () => picturesToAutoDownload({ rows: withFiles, invitation, isBlocked }, contacts),
     [withFiles, invitation, isBlocked, contacts],
   );
+  // A new set would re-render all pictures for every signature on a post.
   return <Files.Provider value={useStableSet(files)}>{children}</Files.Provider>;
 }
 

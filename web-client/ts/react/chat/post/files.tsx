@@ -96,7 +96,7 @@ const FileItem = /* @__PURE__ */ memo(function FileItem(props: FileItemProps): R
     if (checkPicture(await readBlobBytes(blob)) === "picture") requestPicture();
   }
   const name = safeFileName(file.name);
-  const gone = (): string => presenter.labels.fileGone(presenter.formatShortNames(others));
+  const gone = (): string => presenter.labels.fileGone(presenter.formatPeople(others));
   const isPicture = isPictureAsked || looksLikePicture(file);
   return (
     <>

@@ -30,6 +30,6 @@ interface PostStatusTextProps {
 
 export function PostStatusText({ row, facts, presenter }: PostStatusTextProps): ReactNode {
   const outcome = postDisplayStatus(row, facts, useIsOverdue(row));
-  if ("members" in outcome) return presenter.labels[outcome.kind](presenter.formatShortNames(outcome.members));
+  if ("members" in outcome) return presenter.labels[outcome.kind](presenter.formatPeople(outcome.members));
   return presenter.labels[outcome.kind];
 }

@@ -26,6 +26,8 @@ function factsOf({
   isLoadingUnread = false,
   postsNeedingYou = 0,
   stalledPosts = [],
+  witnesses = [],
+  acceptance,
   ...view
 }) {
   return {
@@ -37,6 +39,8 @@ function factsOf({
     isLoadingUnread,
     postsNeedingYou,
     stalledPosts,
+    witnesses,
+    acceptance,
   };
 }
 

@@ -9,7 +9,8 @@ import { membersOf } from "../../../conversations/rules/address.js";
 import { distinctParties, isOnRetiredDevice, partyOfMember } from "../../../conversations/rules/membership.js";
 import { isStuckOnRetiredAuthor } from "../../../conversations/rules/posts_needing_author.js";
 import type { ConversationInvitation, ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
-import { areSameParties, type PendingPostBannerInfo, currentStepProgress } from "./post_status.js";
+import { areSameParties, type PendingPostBannerInfo, membersStillNeeded } from "./post_status.js";
+import { membersCausingWait } from "./witnesses.js";
 
 /** Conditions affecting a conversation that come from the endpoint's state rather than from the conversation's view. */
 export interface ConversationWarnings {
@@ -34,6 +35,9 @@ export function conversationWarnings(state: EndpointState, address: Address, own
   };
 }
 
+/** The progress of accepting an expected invitation: still `pending`, or the error with which it has failed. */
+export type Acceptance = "pending" | Error;
+
 export interface ChatState {
   /** This device's address, or `undefined` until it is known. */
   readonly own: AgentAddress | undefined;
@@ -43,6 +47,9 @@ export interface ChatState {
     readonly status: "opening" | "connecting" | "online" | "offline" | "retired" | "failed";
     readonly error: Error | undefined;
   };
+  readonly witnesses: readonly Party[];
+  /** Set while there is an invitation that the chat accepts without asking the user. */
+  readonly acceptance: Acceptance | undefined;
   readonly isEndedByApp: boolean;
   /** Whether the chat is still loading older pages that contain unread posts. */
   readonly isLoadingUnread: boolean;
@@ -153,18 +160,6 @@ export function isPermanentlyClosed(facts: ChatState): boolean {
 }
 
 /**
- * Returns how many more members the proposed post needs for its current step, if that is fewer than the `awaited`
- * members. Otherwise returns `undefined`.
- */
-function membersStillNeeded({ rows }: ConversationSnapshot, awaited: number): number | undefined {
-  const post = rows.find(({ author, progress }) => progress?.signedBy.includes(author))?.progress;
-  if (post === undefined) return undefined;
-  const { done, needed } = currentStepProgress(post);
-  const missing = needed - done.length;
-  return missing > 0 && missing < awaited ? missing : undefined;
-}
-
-/**
  * Returns the number of posts for which the user is asked to bring this device online again. It is 0 while the server
  * is unreachable, because another banner covers that case.
  */
@@ -177,26 +172,29 @@ function countPostsNeedingDevice(facts: ChatState): number {
 const pendingMembers = ({ members }: ConversationSnapshot): Party[] =>
   distinctParties(members.filter(({ isAwaited }) => isAwaited));
 
+/** Returns the banner that names the members that the conversation is waiting for, if there are any. */
+function waitingForMembersNotice({ view, witnesses }: ChatState): Notice | undefined {
+  const awaited = pendingMembers(view);
+  if (awaited.length === 0) return undefined;
+  const proposed = view.rows.find(({ author, progress }) => progress?.signedBy.includes(author))?.progress;
+  const needed = membersStillNeeded(proposed, awaited.length);
+  const members = membersCausingWait(awaited, witnesses, needed);
+  const enough = needed < members.length ? needed : undefined;
+  return { kind: "waitingForMembers", members, since: view.waitingSince, enough, posts: 0 };
+}
+
 /**
  * Returns the banner that explains why posts are not being certified right now. Only the first cause found is reported,
  * because it also explains the later ones: being offline, for example, explains a wait for other members.
  */
-function waitNotice({ view, warnings, connection }: ChatState): Notice | undefined {
+function waitNotice(facts: ChatState): Notice | undefined {
+  const { view, warnings, connection } = facts;
   const { status } = connection;
   if (status === "opening") return { kind: "checkingPosts" };
   if (status === "offline") return { kind: "offline" };
   const full = distinctParties(view.members.filter(({ agent }) => warnings.fullMembers.includes(agent)));
   if (full.length > 0) return { kind: "memberStorageFull", members: full };
-  const members = pendingMembers(view);
-  if (members.length > 0)
-    return {
-      kind: "waitingForMembers",
-      members,
-      since: view.waitingSince,
-      enough: membersStillNeeded(view, members.length),
-      posts: 0,
-    };
-  return warnings.isPaused ? { kind: "catchingUp" } : undefined;
+  return waitingForMembersNotice(facts) ?? (warnings.isPaused ? { kind: "catchingUp" } : undefined);
 }
 
 /**
@@ -240,7 +238,8 @@ function dismissalNotice({ isBlocked, isHidden, members }: ConversationSnapshot)
 /**
  * Returns the banners that ask the user for a decision: to accept an invitation, to allow more storage or to unmute.
  */
-function noticesNeedingDecision({ invitation, isFull, isMuted }: ConversationSnapshot): Notice[] {
+function noticesNeedingDecision({ view: { invitation, isFull, isMuted }, acceptance }: ChatState): Notice[] {
+  if (acceptance === "pending") return [];
   if (invitation !== undefined) return [{ kind: "invitation", ...invitation }];
   if (isFull) return [{ kind: "storageLimitReached" }];
   return isMuted ? [{ kind: "groupMuted" }] : [];
@@ -268,11 +267,11 @@ function stalledPostNotices(facts: ChatState): Notice[] {
 
 /** Returns the banners to show in a chat, most urgent first. */
 export function selectNotices(facts: ChatState): Notice[] {
-  const { view, warnings, connection } = facts;
+  const { view, warnings, connection, acceptance } = facts;
   const notices: Notice[] = [];
   const changed = distinctParties(view.members.filter(({ agent }) => warnings.changedKeys.includes(agent)));
   if (changed.length > 0) notices.push({ kind: "changedKey", members: changed });
-  const error = [view.error, connection.error].find(
+  const error = [view.error, connection.error, acceptance === "pending" ? undefined : acceptance].find(
     (one) => one && !hasCode(one, "not-a-member", "user-not-in-group", "invalid-address", "device-retired"),
   );
   if (error !== undefined) notices.push({ kind: "error", error, canRetry: connection.status === "failed" });
@@ -291,10 +290,10 @@ export function selectNotices(facts: ChatState): Notice[] {
     return dismissal && canUndo ? [...notices, final, dismissal] : [...notices, final];
   }
   // A hidden group stops signing when a member's quota is used up, so the user must still be able to raise the limit.
-  if (dismissal !== undefined) return [...notices, dismissal, ...(view.isBlocked ? [] : noticesNeedingDecision(view))];
+  if (dismissal !== undefined) return [...notices, dismissal, ...(view.isBlocked ? [] : noticesNeedingDecision(facts))];
   // The message field stays available, because each send queries the Registry again.
   if (view.unregistered.length > 0) notices.push({ kind: "agentsNotFound", members: view.unregistered });
-  const asked = noticesNeedingDecision(view);
+  const asked = noticesNeedingDecision(facts);
   const isExplained = error !== undefined || view.isLoading || view.isFull;
   const cause = certificationStoppedNotice(view) ?? (isExplained ? undefined : waitNotice(facts));
   notices.push(...nextPostWarnings(facts), ...stalledPostNotices(facts));
@@ -306,26 +305,30 @@ export function pendingNoticeInfo(notices: readonly Notice[], view: Conversation
   return {
     namesAwaited: notices.some(
       (one) =>
-        (one.kind === "waitingForMembers" || one.kind === "memberStorageFull") &&
-        areSameParties(one.members, pendingMembers(view)),
+        one.kind === "waitingForMembers" ||
+        (one.kind === "memberStorageFull" && areSameParties(one.members, pendingMembers(view))),
     ),
     asksToComeBack: notices.some((one) => "posts" in one && one.posts > 0),
   };
 }
+
+const showsInvitation = ({ view, acceptance }: ChatState): boolean =>
+  view.invitation !== undefined && acceptance !== "pending";
 
 /**
  * Returns whether the header shows a button to block the other user in a two-person conversation. An invitation has its
  * own block button.
  */
 export function shouldOfferBlock(facts: ChatState): boolean {
-  const { members, isBlocked, invitation } = facts.view;
+  const { members, isBlocked } = facts.view;
   const areTwoPeople = members.length === 2 && members.every(({ user }) => user !== undefined);
-  return areTwoPeople && !isBlocked && invitation === undefined && permanentNotice(facts) === undefined;
+  return areTwoPeople && !isBlocked && !showsInvitation(facts) && permanentNotice(facts) === undefined;
 }
 
 /** Returns whether the header shows a button to hide a group. An invitation is hidden by blocking it instead. */
-export function shouldOfferHide({ view, warnings }: ChatState): boolean {
-  const isJoined = view.members.length > 2 && view.rows.length > 0 && view.invitation === undefined;
+export function shouldOfferHide(facts: ChatState): boolean {
+  const { view, warnings } = facts;
+  const isJoined = view.members.length > 2 && view.rows.length > 0 && !showsInvitation(facts);
   return isJoined && !warnings.isReadOnly && dismissalNotice(view) === undefined;
 }
 
@@ -343,6 +346,6 @@ export function composerMode(facts: ChatState): ComposerMode {
   const { view, connection } = facts;
   const isUnusable = connection.status === "failed" || (view.error !== undefined && !view.error.retryable);
   if (isUnusable || permanentNotice(facts) || dismissalNotice(view) || view.hasNewer) return "closed";
-  if (view.invitation?.isWaiting) return "closed";
+  if (view.invitation?.isWaiting) return showsInvitation(facts) ? "closed" : "early";
   return view.isLoading || facts.isLoadingUnread || connection.status === "opening" ? "early" : "open";
 }

@@ -6,6 +6,7 @@ import type { PostEvent } from "../../../rules/events.js";
 import type { AgentAddress, Party } from "../../../rules/types.js";
 import { distinctParties } from "../../../conversations/rules/membership.js";
 import type { ConversationMember, Row } from "../../../conversations/rules/types.js";
+import { membersCausingWait } from "./witnesses.js";
 
 /**
  * The time after which an uncertified post counts as overdue. Most posts are certified sooner, and a user who has
@@ -46,6 +47,7 @@ export interface PendingPostBannerInfo {
 export interface PostStatusContext {
   readonly own: AgentAddress | undefined;
   readonly members: readonly ConversationMember[];
+  readonly witnesses?: readonly Party[];
   /** Whether no post can be certified in this chat, however long the user waits. */
   readonly isFinal: boolean;
   /**
@@ -63,13 +65,20 @@ export const isProposed = ({ progress }: Row): boolean =>
  * Returns the members that have completed a proposed post's current step (signing or storing), and how many are
  * required.
  */
-export function currentStepProgress(post: PostEvent): {
+function currentStepProgress(post: PostEvent): {
   readonly done: readonly AgentAddress[];
   readonly needed: number;
 } {
   return post.stage === "stored"
     ? { done: post.storedBy, needed: post.votesNeeded }
     : { done: post.signedBy, needed: post.signaturesNeeded };
+}
+
+/** Returns how many of the `awaited` members must respond for a post to complete its current step. */
+export function membersStillNeeded(post: PostEvent | undefined, awaited: number): number {
+  if (post === undefined) return awaited;
+  const { done, needed } = currentStepProgress(post);
+  return done.length < needed ? Math.min(needed - done.length, awaited) : awaited;
 }
 
 /**
@@ -111,11 +120,12 @@ export function postDisplayStatus(row: Row, facts: PostStatusContext, isOverdue:
   // A previewed post (shown ahead of the backlog after time offline) has no time yet. The others may have certified it
   // long ago.
   if (!isOwn && progress.stage === "sent" && row.receivedAt === undefined) return { kind: "sent" };
-  const members = pendingMembersFor(progress, facts);
+  const awaited = pendingMembersFor(progress, facts);
+  const members = membersCausingWait(awaited, facts.witnesses ?? [], membersStillNeeded(progress, awaited.length));
   // Name the awaited members even if a banner already does. Otherwise the status would suggest that the user only has
   // to stay online for the post to be certified.
   if (isOwn && row.needsAuthor && !facts.noticed?.asksToComeBack)
     return members.length > 0 ? { kind: "waitingThenMustBeOnline", members } : { kind: "mustBeOnline" };
-  if (members.length === 0 || areNamedInNotice(members, facts)) return { kind: "sent" };
+  if (members.length === 0 || areNamedInNotice(awaited, facts)) return { kind: "sent" };
   return { kind: facts.isQueued ? "queuedBehindPost" : "waitingFor", members };
 }

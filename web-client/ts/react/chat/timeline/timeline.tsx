@@ -36,12 +36,15 @@ export function Timeline({ own, view, isFinal, reading, threads, presenter, ...p
   const renderAfter = useGuardedCallback("renderAfter", props.renderAfter);
   const { rows, hasOlder, isLoading, error } = view;
   const { scroller } = reading;
-  const { labels } = presenter;
+  const { labels, witnesses } = presenter;
   const members = useMemo((): Signer[] => {
     const all = view.members.map((one) => ({ agent: one.agent, party: partyOfMember(one), isOwn: one.agent === own }));
     return all.sort((one, other) => Number(other.isOwn) - Number(one.isOwn));
   }, [view.members, own]);
-  const outcomeFacts = useMemo(() => ({ own, members: view.members, isFinal }), [own, view.members, isFinal]);
+  const outcomeFacts = useMemo(
+    () => ({ own, members: view.members, witnesses, isFinal }),
+    [own, view.members, witnesses, isFinal],
+  );
   // Only uncertified posts receive the facts about banners and proposals, in objects of their own, so that a change to
   // either does not re-render every post.
   const { namesAwaited, asksToComeBack } = props.noticed;
