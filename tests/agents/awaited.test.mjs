@@ -51,7 +51,7 @@ async function groupOfFour(t, id) {
 const awaitedIn = ({ members }) => members.flatMap(({ agent, isAwaited }) => (isAwaited ? agent : []));
 
 describe("backend receive times and wait status", { concurrency: true, timeout: 10 * DEFAULT_DEADLINE_MS }, () => {
-  test("an `AgentObject` that catches up later reports backend receive times, even for a replaced post", async (t) => {
+  test("an `AgentObject` that catches up later reports events and receive times, even for a replaced post", async (t) => {
     const { address, ann, ben, cem, witness } = await groupOfFour(t, "late");
     await objects.call(witness, "pause");
     const [announced] = await ben.announce(address, ["quiet 5 million"]);
@@ -61,12 +61,14 @@ describe("backend receive times and wait status", { concurrency: true, timeout: 
     const { entries } = await ann.history(address, { after: 1 });
     const hashes = [announced, ...entries].map(({ hash }) => hash);
 
-    await objects.call(witness, "start");
+    await Promise.all([objects.call(witness, "watchPosts"), objects.call(witness, "start")]);
     await eventually("the witness", async () => (await objects.call(witness, "texts", address)).length === 5);
     await objects.call(witness, "pause");
     const times = await objects.call(witness, "receivedAt", address, hashes);
     assert.deepEqual(times, await cem.receivedAt(address, hashes));
     assert.ok(times[0] < times[1], times.join());
+    const { posts } = await objects.call(witness, "log");
+    for (const hash of hashes) assert.ok(posts.includes(hash), hash);
   });
 
   test("an `AgentObject` deletes a conversation's receive times when it forgets the conversation", async (t) => {

@@ -197,6 +197,14 @@ export class Agent extends AgentObject {
     return this.withEndpoint((endpoint) => acceptDevice(endpoint, address));
   }
 
+  /** Wakes the agent, and adds the hash of each post that its events report to the log, until it sleeps. */
+  watchPosts() {
+    const watch = async (endpoint) => {
+      for await (const { kind, hash } of endpoint.events()) if (kind === "post") (this.#log.posts ??= []).push(hash);
+    };
+    return this.withEndpoint((endpoint) => void watch(endpoint));
+  }
+
   receivedAt(address, hashes) {
     return this.withEndpoint((endpoint) => endpoint.receivedAt(address, hashes));
   }
