@@ -7,6 +7,7 @@ import path from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
+import { SignJWT } from "jose";
 import { withLocalAgentWebhooks } from "../../apps/cli/worker/local_agent_webhooks.js";
 import { withPlacement as placeBackend } from "../../edge/js/object_placement.js";
 import { withPlacement } from "../../target/client-package/dist/cloudflare/placement.js";
@@ -32,7 +33,7 @@ function fakeNamespace(reached, jurisdiction = "") {
     start: async () => "agent:x",
     fetch: async () => new Response(),
     listOrders: respond,
-    visit: async () => undefined,
+    pause: async () => undefined,
     conclaveHealth: respond,
     conclaveWebhook: async () => 204,
   };
@@ -54,9 +55,8 @@ function fakeNamespace(reached, jurisdiction = "") {
  * Loads a Worker without its backend, sends it `requests` with the variables `PLACED`, and returns the objects that
  * they reached through `binding`.
  * @param {TestContext} t @param {string} entry @param {string} binding @param {[string, RequestInit][]} requests
- * @param {(namespace: object) => object} [otherBindings] Returns the Worker's other bindings, given the fake namespace.
  */
-async function objectsReachedBy(t, entry, binding, requests, otherBindings) {
+async function objectsReachedBy(t, entry, binding, requests) {
   const folder = temporaryFolder();
   t.after(() => folder.remove());
   const stubs = {
@@ -77,8 +77,7 @@ async function objectsReachedBy(t, entry, binding, requests, otherBindings) {
   const { default: worker } = await import(pathToFileURL(outfile).href);
   /** @type {string[]} */
   const reached = [];
-  const namespace = fakeNamespace(reached);
-  const env = { ...PLACED, CONCLAVE_OPERATOR_TOKEN: TOKEN, [binding]: namespace, ...otherBindings?.(namespace) };
+  const env = { ...PLACED, CONCLAVE_OPERATOR_TOKEN: TOKEN, WORKER_SECRET: TOKEN, [binding]: fakeNamespace(reached) };
   for (const [route, init] of requests) await worker.fetch(new Request(`http://localhost${route}`, init), env, {});
   return reached;
 }
@@ -121,18 +120,11 @@ test("the cloudflare-agent example starts the placed agent and forwards webhooks
   assert.deepEqual(reached, Array(2).fill("eu/counter near weur"));
 });
 
-test("the deal room places both witnesses", async (t) => {
-  const requests = [[`/api/deals/${"0".repeat(24)}`, { headers: { cookie: "user=ann@example.org" } }]];
-  const reached = await objectsReachedBy(
-    t,
-    "examples/deal-room/worker/index.ts",
-    "RECORDER",
-    requests,
-    (namespace) => ({
-      WITNESS: namespace,
-      DEALS: { get: async () => ({ json: async () => ({ users: ["ann@example.org"] }) }) },
-    }),
-  );
+test("the Next.js example places both witnesses", async (t) => {
+  const token = await new SignJWT({ aud: "deals" }).setProtectedHeader({ alg: "HS256" }).sign(Buffer.from(TOKEN));
+  const reached = await objectsReachedBy(t, "examples/nextjs/worker/index.ts", "Witness", [
+    ["/deals/1", { method: "DELETE", headers: { authorization: `Bearer ${token}` } }],
+  ]);
   assert.equal(reached.length, 2);
   for (const object of reached) assert.match(object, /^eu\/.+ near weur$/);
 });

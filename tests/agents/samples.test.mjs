@@ -29,7 +29,6 @@ const PAGES = fs.globSync(["README.md", "docs/*.md", "{web-client,apps/*,example
 /** The folders from which code blocks are excerpted, each mapped to the test file that runs its code. */
 const EXAMPLES = {
   "apps/cli/init/templates": "release/quick_start",
-  "examples/deal-room": "release/deal_room",
   "examples/auction": "agents/object_timers",
   "examples/grpc-web": "agents/examples",
   "examples/xmtp-hello": "xmtp/guide",

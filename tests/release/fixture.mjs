@@ -1,6 +1,9 @@
-// Helpers shared by `make_fixture.mjs` and the upgrade test.
+// Helpers shared by `make_fixture.mjs` and the tests that open its fixtures.
 
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
 import path from "node:path";
+import { brotliDecompressSync } from "node:zlib";
 import { connect } from "../support/clients.mjs";
 import { root } from "../support/project.mjs";
 import { encode } from "../support/wire.mjs";
@@ -10,6 +13,11 @@ import { encode } from "../support/wire.mjs";
  * 0.8.0, and the first to contain orders, a blocked contact and a transfer file.
  */
 export const FIXTURES = path.join(root, "tests/fixtures/releases");
+
+/** Extracts a `.tar.br` fixture into the working directory of a `UserMachine`. */
+export function extract(fixture, user) {
+  execFileSync("tar", ["-xf", "-"], { cwd: user.folder, input: brotliDecompressSync(fs.readFileSync(fixture)) });
+}
 
 export const NAMES = ["alice", "bob", "carol"];
 

@@ -4,18 +4,16 @@
 // for an app from 0.8.0.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
-import { brotliDecompressSync } from "node:zlib";
 import { connect } from "../support/clients.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { Child, Member, send, takeMessage, texts } from "../support/machine.mjs";
 import { writeNextRelease } from "../support/next_release.mjs";
 import { UserMachine, waitForExit, waitUntilReady } from "../support/release.mjs";
-import { FIXTURES, NAMES, TRANSFER, blocked, exported, hashes, observe, readDraft } from "./fixture.mjs";
+import { FIXTURES, NAMES, TRANSFER, blocked, exported, extract, hashes, observe, readDraft } from "./fixture.mjs";
 import { ASSISTANT, BUYER, Starter, USER, approve, greet, requestOrder, shown } from "./starter_fixture.mjs";
 
 const folder = temporaryFolder();
@@ -46,10 +44,6 @@ const rehearsal = {
 
 const RECORDER = path.join(import.meta.dirname, "make_fixture.mjs");
 before(() => waitForExit(new Child([process.execPath, RECORDER, rehearsal.fixture], {})));
-
-function extract(fixture, user) {
-  execFileSync("tar", ["-xf", "-"], { cwd: user.folder, input: brotliDecompressSync(fs.readFileSync(fixture)) });
-}
 
 /** Extracts a fixture's starter app, makes it the working directory, and returns what it is expected to contain. */
 function extractStarter(fixture, user) {

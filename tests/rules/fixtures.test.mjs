@@ -10,7 +10,7 @@ import { test } from "node:test";
 const FOLDER = path.join(import.meta.dirname, "../fixtures");
 
 test("every recorded fixture matches its hash in SHA256SUMS", () => {
-  const files = fs.globSync(["store_v*.json", "releases/*"], { cwd: FOLDER });
+  const files = fs.globSync(["store_v*.json", "releases/*", "examples/*"], { cwd: FOLDER });
   const lines = files.map((file) => `${hash("sha256", fs.readFileSync(path.join(FOLDER, file)))}  ${file}`);
   assert.deepEqual(lines.sort(), fs.readFileSync(path.join(FOLDER, "SHA256SUMS"), "utf8").trim().split("\n").sort());
 });
