@@ -30,6 +30,7 @@ import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 import { groupAddress } from "../support/views.mjs";
 import { internalsOf } from "../support/internals.mjs";
 
+const textOf = ({ textContent }) => textContent;
 const UNKNOWN_HASH = `pit_${"A".repeat(43)}`;
 const offerOf = (price, sentences = 3) =>
   `${"On the terms that we have discussed. ".repeat(sentences)}I offer ${price}`;
@@ -118,6 +119,11 @@ const PAGES = {
       return page.querySelectorAll("[data-testid=post]")[position];
     },
     parts: { text: "[data-part=text]", data: "[data-part=data]", file: "[data-part=file]" },
+    // The report shows data as a table. These tests' data has only strings, and no nesting.
+    readData: (table) =>
+      JSON.stringify(
+        Object.fromEntries(Array.from(table.querySelectorAll("tr"), (row) => Array.from(row.children, textOf))),
+      ),
     quotation: "[data-testid=replied]",
     marks: ["[data-testid=mark]", "data-kind"],
     note: "[data-tone=note]",
@@ -136,8 +142,9 @@ function assertQuotes(shown, { number, author, text, isShortened = false }) {
 function assertPage(page, post, { parts, quotation, marks }) {
   const kindOf = (part) => Object.keys(page.parts).find((kind) => part.matches(page.parts[kind]));
   const drawn = [...post.querySelectorAll(Object.values(page.parts).join())];
+  const { readData = textOf } = page;
   assert.deepEqual(
-    drawn.map((part) => ({ [kindOf(part)]: wordsOf(part.textContent) })),
+    drawn.map((part) => ({ [kindOf(part)]: kindOf(part) === "data" ? readData(part) : wordsOf(part.textContent) })),
     parts,
   );
   // Check the `dir` attribute, because it determines the order of words and numbers next to right-to-left letters.

@@ -96,7 +96,7 @@ test("an export of four members' concurrent messages verifies, but is `open-ende
   await allCertified(views.slice(0, 3), 6);
   const unsigned = await checkExport(await exportOf(views[0], { confirm }), { key });
   assert.equal(unsigned.verdict, "open-ended");
-  assert.match(unsigned.headline, /not every member has signed the whole conversation/);
+  assert.match(unsigned.headline, /, but the file does not prove that the conversation is complete$/);
 });
 
 test("an export of two quick messages to an assistant verifies, with a note on the first reply", async (t) => {

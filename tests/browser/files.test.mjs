@@ -147,18 +147,15 @@ describe("attached files in the browser", () => {
     const verdict = (expected, hasText) =>
       page.locator(`.report-outcome:focus:has([data-verdict="${expected}"])`, { hasText }).waitFor();
     await page.getByTestId("file").setInputFiles([file("contract.pdf", "pay 9"), history]);
-    const summary = (hasText) => page.getByTestId("summary").filter({ hasText }).waitFor();
     await verdict("wrong-file");
-    await summary("a supplied file does not match any attachment");
+    await page.getByTestId("summary").getByText("a supplied file does not match any attachment").waitFor();
     await page.getByTestId("key").fill(await fingerprintOf(await seller.registryKey()));
     await page.keyboard.press("Enter");
-    await summary("The file comes from the server you expected");
+    await page.getByText("The file comes from the server you expected").waitFor();
     await verdict("wrong-file");
     assert.equal(await page.getByTestId("verdict").getAttribute("data-tone"), "bad");
-    assert.match(
-      await page.getByTestId("post").textContent(),
-      new RegExp(`named "contract.pdf"File 1, SHA-256 ${part.value.sha256}Note: File 1: It was not supplied`),
-    );
+    assert.match(await page.getByTestId("post").textContent(), /contract\.pdfNote: File 1: It was not supplied/);
+    assert.ok((await page.getByTestId("attachments").textContent()).includes(`SHA-256 ${part.value.sha256}`));
     await assertAccessible(page);
     await page.getByTestId("attached-files").setInputFiles(file("contract.pdf", "pay 5"));
     await verdict("verified", "This message is signed by");

@@ -12,7 +12,7 @@ import { collectErrors } from "../support/browser.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
-import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+import { loginToken, WITH_USERS } from "../support/users.mjs";
 
 const read = (file) => fs.readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
 const sample = read("www/verify/sample.jsonl");
@@ -136,11 +136,7 @@ describe("the verify page", () => {
     await choose(page, read("crates/conversation/tests/export/history.jsonl"));
     await verdict(page, "failed", "without a key");
     await enterKey(page, read("crates/conversation/tests/export/registry.json"));
-    await verdict(
-      page,
-      "has-warnings",
-      /no one has confirmed that there are no later messages.*the file has no timestamp/,
-    );
+    await verdict(page, "has-warnings", /does not prove that the conversation is complete.*the file has no timestamp/);
     assert.equal(await boxColour(page), "yellow");
     assert.equal((await boxLines(page)).length, 3);
   });
@@ -219,7 +215,7 @@ describe("the verify page", () => {
     assert.doesNotMatch(await page.getByTestId("messages").textContent(), /conclave|\{/);
     await assertAccessibleInBothThemes(page);
 
-    await t.test("without the other member's confirmation, the verdict box is grey and has no tick", async () => {
+    await t.test("without the other member's confirmation, the verdict box is grey and has no symbol", async () => {
       await choose(page, await (await mallory.export(bob.address)).text());
       await verdict(page, "key-unchecked");
       await enterKey(page, await fingerprintOf(await bob.registryKey()));
@@ -229,7 +225,7 @@ describe("the verify page", () => {
         "Later messages may be missing. Ask bob for their export.",
         "Read the note on message 3 before you rely on that message.",
       ]);
-      assert.deepEqual([await boxColour(page), await boxSign(page)], ["grey", "?"]);
+      assert.deepEqual([await boxColour(page), await boxSign(page)], ["grey", null]);
       assert.equal(await page.locator("[data-tone=caution], .report-warned").count(), 0);
       await assertAccessibleInBothThemes(page);
     });
@@ -320,7 +316,7 @@ describe("the verify page", () => {
   describe("with users", () => {
     let deployment;
     before(async () => {
-      deployment = await Deployment.start({ shards: 1, variables: { ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true" } });
+      deployment = await Deployment.start({ shards: 1, variables: WITH_USERS });
     });
     after(() => deployment?.stop());
     const device = async (user, store) =>
@@ -354,72 +350,6 @@ describe("the verify page", () => {
       assert.equal(await page.getByTestId("verdict").count(), 0);
       assert.deepEqual(await page.locator("blockquote").allTextContents(), ["The price is 120", "The price is 12"]);
       await assertAccessibleInBothThemes(page);
-    });
-
-    test("a receipt of two posts prints on one page, here and in an app that adds names and statements", async () => {
-      await using dana = await device("dana@example.org", "dana.db");
-      await using shop = await Endpoint.open({
-        url: deployment.url,
-        name: "shop",
-        credential: PROGRAM_KEY,
-        store: ":memory:",
-      });
-      await dana.send(shop.address, withContext("I need a logo", { at: dana.now(), after: null }));
-      const after = (await shop.messages().next()).value.message.hash;
-      const terms = await shop.attach(new File(["%PDF"], "terms.pdf", { type: "application/pdf" }));
-      const offer = [
-        { type: "text", text: "A logo in three sizes for €400, delivered by 1 March. Do you accept?" },
-        terms,
-      ];
-      const { hash } = await shop.send(dana.address, withContext(offer, { at: shop.now(), after }));
-      await dana.send(shop.address, withContext("Yes", { at: dana.now(), after: hash, replyTo: hash }));
-      const receipt = await (await dana.excerpt(shop.address, { from: 1, to: 2 })).file.text();
-      const key = await fingerprintOf(await dana.registryKey());
-      async function assertOnePage(page) {
-        for (const format of ["A4", "Letter"]) {
-          const pdf = await page.pdf({ format, margin: { top: "1cm", right: "1cm", bottom: "1cm", left: "1cm" } });
-          assert.equal(pdf.toString("latin1").match(/\/Type \/Page\b/g).length, 1, format);
-        }
-      }
-
-      const page = await open();
-      await choose(page, receipt);
-      await verdict(page, "key-unchecked");
-      await enterKey(page, key);
-      await verdict(page, "open-ended");
-      await assertOnePage(page);
-
-      // This page has no styles of its own, and its policy forbids inline ones.
-      const app = await suite.browser.newPage();
-      const url = `${suite.deployment.url}/receipt`;
-      const body =
-        '<!doctype html><html lang="en"><title>Receipt</title><meta name="color-scheme" content="light dark"><main><h1>Your receipt</h1><div></div></main>';
-      await app.route(url, (route) =>
-        route.fulfill({ body, contentType: "text/html", headers: { "content-security-policy": "style-src 'none'" } }),
-      );
-      await app.goto(url);
-      await app.evaluate(
-        async ([receipt, key]) => {
-          const { checkExport, renderReport } = await import("/client/verify.js");
-          await renderReport(document.querySelector("div"), await checkExport(new Blob([receipt]), { key }), {
-            names: { "user:dana@example.org": "Dana Lee", "agent:shop": "Logo Studio" },
-            statements: [
-              { text: "Dana's device was retired on 9 May.", isWarning: true },
-              ...[1, 2].map((message) => ({ message, text: "Received on 6 January." })),
-            ],
-            attachmentUrl: ({ sha256 }) => `/files/${sha256}`,
-          });
-        },
-        [receipt, key],
-      );
-      assert.match(
-        await app.getByTestId("post").last().innerText(),
-        /^2\. dana@example\.org\s+Name in the app.*Dana Lee/,
-      );
-      assert.match(await app.getByTestId("signers").innerText(), new RegExp(`Dana Lee” on device ${dana.name}\\s+all`));
-      assert.equal(await boxColour(app), "grey");
-      await assertOnePage(app);
-      await assertAccessibleInBothThemes(app);
     });
   });
 

@@ -1,5 +1,6 @@
 // Tests what `renderReport` shows, and how it sets an app's additions apart from signed data. Pages are rendered in
-// happy-dom. Layout, colours and printing are tested in tests/browser/verify_page.test.mjs.
+// happy-dom. Layout, colours and printing are tested in tests/browser/verify_page.test.mjs and
+// tests/browser/printed_report.test.mjs.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -120,9 +121,47 @@ test("a reply quotes the message that it answers, unless that message is directl
   assert.deepEqual(await replyTo(2), ["In reply to message 2, directly above."]);
 });
 
-test("an attachment shows its name and hash, and a link only if the app has a copy", async () => {
+test("data is a table of text with nested tables, or complete JSON if it is too large for one", async () => {
+  const renderData = (value) => render({}, withMessage(0, { parts: [{ kind: "data", text: JSON.stringify(value) }] }));
+  const page = await renderData({ "<b>item": "<i>bike", price: { amount: 400 } });
+  assert.deepEqual(textsOf(page, "[data-part=data] p[dir=auto]"), ["<b>item", "<i>bike", "price", "amount", "400"]);
+  assert.deepEqual(textsOf(page, "[data-part=data] td > table th"), ["amount"]);
+  const large = Array(2_000).fill(1);
+  assert.deepEqual(textsOf(await renderData(large), "[data-part=data] > pre"), [JSON.stringify(large)]);
+});
+
+test("a reply refers to a message with data instead of quoting its JSON", async () => {
+  const text = '{"price":400}';
+  const { messages } = withMessage(2, { repliesTo: { number: 1, title: "In reply to message 1", text } });
+  const report = { ...sample, messages: messages.with(0, { ...messages[0], parts: [{ kind: "data", text }] }) };
+  assert.deepEqual(textsOf(await render({}, report), "li:nth-child(3) [data-testid=replied]"), [
+    "In reply to message 1, from buyer. See that message for its fields.",
+  ]);
+});
+
+test("the list of members names a silent member, unless it is a program with a long id", async () => {
+  const { result } = sample;
+  const witness = { ...result.members[0], agent: `agent:deal-${"f".repeat(24)}` };
+  const posts = result.posts.map((post) => ({ ...post, author: "agent:buyer" }));
+  const report = { ...sample, result: { ...result, posts, members: [...result.members, witness] } };
+  const page = await render({ names: { [witness.agent]: "Notary" } }, report);
+  assert.deepEqual(
+    textsOf(page, "[data-testid=members] :is(dt, li)").map((line) => line.trim()),
+    [
+      ...["Wrote:", "buyer"],
+      ...["Signed but wrote nothing in this file:", "courier", "supplier"],
+      "Wrote nothing in this file, and not proven to have signed it:",
+      "1 member, listed in the appendix Name in the app (not signed): “Notary”",
+    ],
+  );
+});
+
+test("an attachment has its name in the message, its hash in the appendix, and a link only if the app has a copy", async () => {
   const plain = await render({ attachmentUrl: () => undefined }, withAttachment);
-  assert.deepEqual(textsOf(plain, "[data-testid=attachment] > *"), ["Attaches terms.pdf", `File 1, SHA-256 ${sha256}`]);
+  assert.deepEqual(textsOf(plain, "[data-testid=attachment]"), ["Attached file 1: terms.pdf"]);
+  assert.deepEqual(textsOf(plain, "[data-testid=appendix] .report-file"), [
+    `Message 1, file 1: Attaches terms.pdfSHA-256 ${sha256}`,
+  ]);
   const linked = await render({ attachmentUrl: (file) => `files/${file.sha256}` }, withAttachment);
   const { href, download } = linked.querySelector("a");
   assert.deepEqual([href, download], [`https://app.example/deals/files/${sha256}`, "terms.pdf"]);

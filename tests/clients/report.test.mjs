@@ -79,7 +79,10 @@ test("a history without export metadata needs a key, and proves neither complete
     assert.partialDeepStrictEqual(await check(parts), { verdict: "failed", needsKey: true });
     const { verdict, headline, findings } = await check(parts, { key: trusted });
     assert.equal(verdict, "has-warnings");
-    assert.match(headline, /but no one has confirmed that there are no later messages, and the file has no timestamp/);
+    assert.match(
+      headline,
+      /but the file does not prove that the conversation is complete, and the file has no timestamp/,
+    );
     assert.deepEqual(
       findings.filter(({ support }) => support === "none").map(({ topic }) => topic),
       ["completeness", "time"],
@@ -128,7 +131,7 @@ test("the headline names the signers, then notes any missing confirmation, key c
   };
   assert.match(
     headlineWith({ completeness: others, posts: posts.with(-1, unsigned) }),
-    /vouched for by buyer and courier, but not every/,
+    /^These 4 messages are signed by their authors, .*, but the file does not prove that the conversation is complete$/,
   );
 });
 

@@ -156,10 +156,10 @@ test("a missing completeness confirmation is reported first, whatever other warn
 
 test("the headline reports a replaced post even if its author is retired and has not confirmed", () => {
   const { headline } = report([OFFER, ["ann", "Hello"], CHEATED], { completeness: [wordOf("ann", 3)], ...BEN_RETIRED });
-  assert.match(headline, /no later messages.*shown different messages.*a retired device or a suspended name$/);
+  assert.match(headline, /is complete.*shown different messages.*a retired device or a suspended name$/);
 });
 
-test("the verdict counts programs with long ids that wrote nothing, and the findings name them", () => {
+test("the verdict omits programs with long ids that wrote nothing, and the findings name them", () => {
   const [ann, ben] = members;
   const [one, two] = ["a", "b"].map((end) => ({ ...ann, agent: `agent:deal-f86dd395494d807c93653f8f-${end}` }));
   const all = [ann, ben, one, two];
@@ -173,7 +173,10 @@ test("the verdict counts programs with long ids that wrote nothing, and the find
     return report([], { members: everyone, posts, completeness: [{ ...wordOf("", 2), agent: one.agent }] });
   };
   const { headline, advice, findings } = reportOf("ben", [ben, one, two]);
-  assert.match(headline, /vouched for by ben and 2 other members, but .* ann, ben and 1 other member have not/);
+  assert.equal(
+    headline,
+    "These 2 messages are signed by their authors, ann and ben, but the file does not prove that the conversation is complete",
+  );
   assert.deepEqual(advice, [
     "A member may just have been offline, but messages could be missing. Ask ann and ben for their export.",
   ]);

@@ -5,8 +5,7 @@
  */
 import { isNoteMarkKind, type InformationalMarkKind, NOTES } from "../rules/display/informational_post_marks.js";
 import type { Concern, Finding } from "./finding_types.js";
-import { inactiveMembers } from "./inactive_signers.js";
-import { unprovenCompletenessText } from "./report_headline.js";
+import { unprovenCompletenessTexts, unsignedText } from "./report_headline.js";
 import type { ReportedMessage } from "./report_messages.js";
 import type { VerifiedExport } from "./verify.js";
 
@@ -15,15 +14,14 @@ import type { VerifiedExport } from "./verify.js";
  * text continues the headline after "but".
  */
 const CONCERN_TEXTS: Readonly<
-  Record<Exclude<Concern, InformationalMarkKind>, string | ((result: VerifiedExport) => string)>
+  Record<Exclude<Concern, InformationalMarkKind>, string | ((result: VerifiedExport) => string | string[])>
 > = {
   // Most serious: the reader may be looking at the wrong attachment, or at an export from the wrong server.
   "wrong-file": "a supplied file is the wrong one",
   "unchecked-server": "the server has not been checked yet",
   // The next group of concerns: the conversation may have included messages that are not in the file.
-  unsigned: (result) =>
-    `not every member ${inactiveMembers(result).length > 0 ? "is proven to have" : "has"} signed the whole conversation`,
-  "open-end": unprovenCompletenessText,
+  unsigned: unsignedText,
+  "open-end": unprovenCompletenessTexts,
   "other-posts": "an author claims to have been shown different messages",
   missing: "a reply may answer a message that was replaced or withdrawn",
   "stray-reply": "a reply may refer to a message that does not appear above it",
@@ -66,7 +64,7 @@ export const rankFindings = (findings: readonly Finding[]): Finding[] => sortByS
 export function concernsText(findings: readonly Finding[], result: VerifiedExport): string {
   const texts = sortBySeverity(findings.flatMap(findingConcerns), (concern) => [concern])
     .flatMap((concern) => (isNoteMarkKind(concern) ? [] : CONCERN_TEXTS[concern]))
-    .map((text) => (typeof text === "string" ? text : text(result)));
+    .flatMap((text) => (typeof text === "string" ? text : text(result)));
   return texts.length === 0 ? "" : `, but ${[...new Set(texts)].join(", and ")}`;
 }
 

@@ -132,7 +132,7 @@ for (const [name, context, kinds, verdict] of [
   });
 }
 
-test("the headline names every author, and then the members who vouch for the order", () => {
+test("the headline vouches for the order only if every author has signed the last message", () => {
   const [BEN, ONE, TWO] = ["ben", "wes", "zoe"].map(memberOf);
   const members = [EVE, BEN, ONE, TWO];
   const [offer, yes] = historyOf([EVE, {}], [BEN, { after: hash(1) }]);
@@ -140,28 +140,20 @@ test("the headline names every author, and then the members who vouch for the or
   const claimOf = (posts, isKeyTrusted = true) =>
     explainExport(excerptOf(posts, 0, posts.length - 1, members), isKeyTrusted).headline.split(", but ")[0];
   const afterEveLeft = [signedBy(offer, members), signedBy(yes, [BEN, ONE, TWO])];
+  assert.equal(claimOf(afterEveLeft), "These 2 messages are signed by their authors, ben and eve");
+  assert.equal(claimOf(afterEveLeft, false), "These 2 messages are signed in the name of ben and eve");
   assert.equal(
-    claimOf(afterEveLeft),
-    "These 2 messages are signed by their authors, ben and eve. Their order is vouched for by ben, wes and zoe",
+    claimOf([signedBy(offer, members), signedBy(yes, [BEN, EVE, ONE])]),
+    "These 2 messages, in this order, are signed by ben and eve",
   );
-  assert.equal(
-    claimOf(afterEveLeft, false),
-    "These 2 messages are signed in the name of ben and eve. Their order is vouched for in the name of ben, wes and zoe",
-  );
-  assert.equal(
-    claimOf([signedBy(offer, members)]),
-    "This message is signed by its author, eve. It is witnessed by ben, wes and zoe",
-  );
+  assert.equal(claimOf([signedBy(offer, members)]), "This message is signed by its author, eve");
 });
 
-test("the headline names every author of a large group, and counts the other signers", () => {
+test("the headline names every author of a large group", () => {
   const members = ["abe", "bea", "cem", "dan", "eve", "fay"].map(memberOf);
   const posts = historyOf(...members.slice(0, 5).map((member) => [member, {}]));
   const history = posts.map((post) => ({ ...post, actionSigners: members }));
-  assert.match(
-    report(excerptOf(history, 0, 4, members)).headline,
-    /by their authors, abe, bea, cem, dan and eve\. Their order is vouched for by all 6 members, but/,
-  );
+  assert.match(report(excerptOf(history, 0, 4, members)).headline, /signed by abe, bea, cem, dan and eve, but/);
 });
 
 test("a receipt is grey if the user's id has an accent, and explains the code that stands for it", () => {

@@ -11,7 +11,7 @@ import type { Concern, Finding } from "./finding_types.js";
 import { buildFindings } from "./build_findings.js";
 import { withCountedSignatures } from "./inactive_signers.js";
 import { retirementTexts } from "./signer_states.js";
-import { cautionText, completenessText, signedBySentences } from "./report_headline.js";
+import { cautionText, completenessText, signedByText } from "./report_headline.js";
 import { type ReportedMessage, buildReportMessages } from "./report_messages.js";
 import { formatNames } from "./member_names.js";
 import { PADDING_MAX, type RepairKind } from "./repair_export_file.js";
@@ -191,7 +191,7 @@ export function explainExport(
   const findings = buildFindings(result, messages, matching, isKeyTrusted);
   const contents = `The file contains ${posts.length} ${posts.length === 1 ? "message" : "messages"} between ${formatNames(members, members)}.`;
   return {
-    headline: signedBySentences(result, isKeyTrusted).join(". ") + concernsText(findings, result),
+    headline: signedByText(result, isKeyTrusted) + concernsText(findings, result),
     advice: buildAdvice(result, messages, findings.flatMap(findingConcerns)),
     caveat: CAVEAT,
     summary: [contents, registrationText(members), deviceScopeCaveat(members), serverKeyTrustText(isKeyTrusted)]

@@ -1,7 +1,7 @@
 /**
- * Writes the text of the report's coloured verdict box, which may be all that a reader looks at. The first line says
- * who wrote the messages and who vouches for their order, the second whether the file is complete, and the third what
- * to read before relying on it.
+ * Writes the text of the report's coloured verdict box, which may be all that a reader looks at. The headline is one
+ * sentence that says who signed the messages and what is in doubt. The next line says whether the file is complete, and
+ * the last what to read before relying on it.
  */
 import type { VerifiedExport } from "./verify.js";
 import type { AgentAddress } from "../rules/types.js";
@@ -27,13 +27,22 @@ const NAMES_MAX = 4;
 /** The length above which an agent's name is probably a generated id, which means nothing to a reader. */
 const READABLE_NAME_LENGTH_MAX = 24;
 
+/** Replaces a list of the signatures and confirmations that a file lacks. The findings give that list. */
+const NOT_PROVEN_COMPLETE = "the file does not prove that the conversation is complete";
+
 type Members = readonly { readonly agent: AgentAddress }[];
+
+const hasSignedAll = ({ agent }: Members[number], result: VerifiedExport): boolean =>
+  countVouchedPosts(agent, result) >= result.posts.length;
 
 /**
  * Returns those of `some` that the verdict names: all except programs that have a long id and wrote nothing, such as a
  * deal's witnesses. The summary and the findings name every member.
  */
-function namedMembers(some: Members, { members, posts }: VerifiedExport): Members {
+export function namedMembers<One extends Members[number]>(
+  some: readonly One[],
+  { members, posts }: VerifiedExport,
+): One[] {
   return some.filter(
     ({ agent }) =>
       agent.length - "agent:".length <= READABLE_NAME_LENGTH_MAX ||
@@ -53,50 +62,48 @@ function memberNamesText(some: Members, result: VerifiedExport): string {
 }
 
 /**
- * Returns the sentences that start the headline, without full stops. The first names every author, and the second the
- * members who vouch for the order because their own signatures cover every message. If those are exactly the authors,
- * there is only one. Unless the server's key is trusted, they say "in the name of", because a name then proves nothing.
+ * Returns the start of the headline, which names every author. It vouches for the order only if each author's own
+ * signatures cover every message. Unless the server's key is trusted, it says "in the name of", because a name then
+ * proves nothing.
  */
-export function signedBySentences(result: VerifiedExport, isKeyTrusted: boolean): string[] {
+export function signedByText(result: VerifiedExport, isKeyTrusted: boolean): string {
   const { posts, members } = result;
-  if (posts.length === 0) return ["This file has no messages"];
+  if (posts.length === 0) return "This file has no messages";
   const authors = members.filter(({ agent }) => posts.some(({ author }) => author === agent));
-  const vouchers = members.filter(({ agent }) => countVouchedPosts(agent, result) >= posts.length);
-  const witnesses = vouchers.filter((member) => !authors.includes(member));
-  const by = isKeyTrusted ? "by" : "in the name of";
-  const authorNames = formatNames(authors, members);
-  const byAuthors = (role: string): string => (isKeyTrusted ? `by ${role}, ${authorNames}` : `${by} ${authorNames}`);
+  const names = formatNames(authors, members);
+  const by = (role: string): string => (isKeyTrusted ? `by ${role}${names}` : `in the name of ${names}`);
+  if (posts.length === 1) return `This message is signed ${by("its author, ")}`;
+  if (authors.every((author) => hasSignedAll(author, result)))
+    return `These ${posts.length} messages, in this order, are signed ${by("")}`;
+  return `These ${posts.length} messages are signed ${by(authors.length === 1 ? "their author, " : "their authors, ")}`;
+}
 
-  if (posts.length === 1) {
-    const signed = `This message is signed ${byAuthors("its author")}`;
-    return witnesses.length === 0 ? [signed] : [signed, `It is witnessed ${by} ${memberNamesText(witnesses, result)}`];
-  }
-  if (witnesses.length === 0 && vouchers.length === authors.length)
-    return [`These ${posts.length} messages, in this order, are signed ${by} ${authorNames}`];
-  const signed = `These ${posts.length} messages are signed ${byAuthors(authors.length === 1 ? "their author" : "their authors")}`;
-  if (vouchers.length === 0) return [signed];
-  return [signed, `Their order is vouched for ${by} ${memberNamesText(vouchers, result)}`];
+/** Returns what follows from a member not having signed every message, as a clause to put after "but". */
+export function unsignedText(result: VerifiedExport): string {
+  if (!result.isExcerpt) return NOT_PROVEN_COMPLETE;
+  return `not every member ${inactiveMembers(result).length > 0 ? "is proven to have" : "has"} signed every message`;
 }
 
 /**
- * Returns why the file does not prove that no further message follows, as a clause to put after "but". Returns an empty
- * string if the file is proven complete.
+ * Returns why the file does not prove that no further message follows, as clauses to put after "but". Returns an empty
+ * list if the file is proven complete.
  */
-export function unprovenCompletenessText(result: VerifiedExport): string {
+export function unprovenCompletenessTexts(result: VerifiedExport): string[] {
   const { completeness, isExcerpt } = result;
-  if (isExcerpt) return "the file is only an excerpt";
-  if (completeness.length === 0) return "no one has confirmed that there are no later messages";
+  if (isExcerpt) return ["the file is only an excerpt"];
+  if (completeness.length === 0) return [NOT_PROVEN_COMPLETE];
   const waiting = completeness.filter(hasPendingPosts);
   const silent = unconfirmedMembers(result);
   const { postdated, stale } = misdatedConfirmations(result);
-  const reasons = [
-    silent.length > 0 &&
-      `${memberNamesText(silent, result)} ${silent.length === 1 ? "has" : "have"} not confirmed that there are no later messages`,
+  const lacksOnlyOneConfirmation = silent.length === 1 && silent.every((member) => hasSignedAll(member, result));
+  return [
+    lacksOnlyOneConfirmation
+      ? `${memberNamesText(silent, result)} has not confirmed that there are no later messages`
+      : silent.length > 0 && NOT_PROVEN_COMPLETE,
     waiting.length > 0 && `${memberNamesText(waiting, result)} had unfinished messages`,
     postdated.length + stale.length > 0 &&
       "the confirmations that there are no later messages do not match the file's date",
-  ];
-  return reasons.filter(Boolean).join(", and ");
+  ].filter((reason) => reason !== false);
 }
 
 /**
@@ -125,13 +132,14 @@ function excerptCaveatText(result: VerifiedExport): string {
  */
 export function completenessText(result: VerifiedExport): string {
   if (result.isExcerpt) return excerptCaveatText(result);
-  if (unprovenCompletenessText(result) === "") return `Complete as of ${formatTime(earliestConfirmationMs(result))}.`;
+  if (unprovenCompletenessTexts(result).length === 0)
+    return `Complete as of ${formatTime(earliestConfirmationMs(result))}.`;
   const silent = unconfirmedMembers(result);
   const asked = namedMembers(silent, result);
   const request =
     asked.length > 0 ? `Ask ${memberNamesText(asked, result)} for their export.` : "Ask for a newer export.";
   // The other members could have replaced anything that a member wrote after the last post that it signed.
-  const isUnsigned = silent.some(({ agent }) => countVouchedPosts(agent, result) < result.posts.length);
+  const isUnsigned = silent.some((member) => !hasSignedAll(member, result));
   if (isUnsigned && inactiveMembers(result).length > 0) return `Messages could be missing. ${request}`;
   if (isUnsigned) return `A member may just have been offline, but messages could be missing. ${request}`;
   return `Later messages may be missing. ${request}`;

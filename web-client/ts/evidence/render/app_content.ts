@@ -6,7 +6,6 @@ import { toUserId } from "../../rules/addresses.js";
 import { markHidden } from "../../rules/content/hidden_text.js";
 import { invalidOptionsError } from "../../rules/errors.js";
 import type { Member } from "../../rules/evidence/history_lines.js";
-import type { AgentAddress } from "../../rules/types.js";
 import type { ReportedFile } from "../attachment_matching.js";
 import { looksAlike } from "../lookalike_names.js";
 import type { Report } from "../report.js";
@@ -65,9 +64,7 @@ export class AppContent {
   }
 
   /** Renders a member's display name, if the app gave one. */
-  nameView(agent: AgentAddress | undefined): HTMLElement | undefined {
-    const member = this.#members.find((one) => one.agent === agent);
-    if (member === undefined) return undefined;
+  nameView(member: Member): HTMLElement | undefined {
     const given = this.#names[member.user ?? member.agent] ?? this.#names[member.agent] ?? "";
     const name = toSingleLine(given);
     if (name === "") return undefined;

@@ -1,12 +1,13 @@
 /** Renders a report's messages. Everything that a member wrote is inside a frame, and the report's own text outside. */
 import type { DisplayPart } from "../../rules/content/text.js";
-import { splitIntoBlocks } from "../../rules/content/text_blocks.js";
 import type { ReportedFile } from "../attachment_matching.js";
 import type { Report } from "../report.js";
 import type { ReportedMessage } from "../report_messages.js";
+import { messageTimesText, TIMES_LEGEND } from "../short_times.js";
 import type { AppContent } from "./app_content.js";
 import { button, type Child, element } from "./dom.js";
 import { completeBeforePrint } from "./mount.js";
+import { attachmentView, dataView, textView } from "./parts.js";
 import type { Pictures } from "./pictures.js";
 
 /** The number of messages rendered at a time, so that a long history does not freeze the page. */
@@ -51,6 +52,7 @@ export function messagesView(source: MessageSource, range?: Range): HTMLElement 
     element("h2", {}, range?.title ?? (isFailed ? "Messages before the problem" : "Who said what")),
     list,
     more,
+    element("p", { class: "report-small" }, TIMES_LEGEND),
     isFailed &&
       element(
         "p",
@@ -71,10 +73,12 @@ function showMoreText(left: readonly ReportedMessage[], app: AppContent): string
 /** Renders one message. `above` is the message that is shown directly above it. */
 function messageView(source: MessageSource, message: ReportedMessage, above: ReportedMessage | undefined): HTMLElement {
   const { report, pictures, app } = source;
-  const { number, author, claimedTime, provenTime, parts, marks } = message;
+  const { number, author, parts, marks } = message;
+  const { result } = report;
   const files = report.files.filter((file) => file.message === number);
   const hasWarning = marks.some(({ isWarning }) => isWarning);
-  const times = [claimedTime, provenTime].filter(Boolean).join(" ");
+  const times = result && messageTimesText(result, number - 1);
+  const member = result?.members.find(({ agent }) => agent === result.posts[number - 1]?.author);
   const fileParts: readonly DisplayPart[] = parts.filter(({ kind }) => kind === "file");
   return element(
     "li",
@@ -83,15 +87,15 @@ function messageView(source: MessageSource, message: ReportedMessage, above: Rep
       "div",
       { class: "report-byline" },
       element("h3", {}, `${number}. ${author}`),
-      app.nameView(report.result?.posts[number - 1]?.author),
+      member && app.nameView(member),
       times && element("p", { class: "report-small" }, times),
     ),
-    quotationView(message, above),
+    quotationView(report, message, above),
     element(
       "blockquote",
       {},
       ...parts.map((part) => {
-        if (part.kind !== "file") return textView(part);
+        if (part.kind !== "file") return part.kind === "data" ? dataView(part.text) : textView(part.text, "text");
         const index = fileParts.indexOf(part);
         return attachmentView(part, index + 1, app.linkView(files[index], part.name));
       }),
@@ -102,45 +106,33 @@ function messageView(source: MessageSource, message: ReportedMessage, above: Rep
   );
 }
 
-/** Says which message a reply answers, and quotes that message unless the reader has just read it. */
-function quotationView({ repliesTo }: ReportedMessage, above: ReportedMessage | undefined): Child {
+/**
+ * Says which message a reply answers, and quotes that message unless the reader has just read it. A message with data
+ * is not quoted either, because its quotation is JSON and may lack some of the fields.
+ */
+function quotationView(
+  { messages }: Report,
+  { repliesTo }: ReportedMessage,
+  above: ReportedMessage | undefined,
+): Child {
   if (repliesTo === undefined) return undefined;
-  const contents =
-    above !== undefined && repliesTo.number === above.number
-      ? [element("p", {}, `In reply to message ${above.number}, directly above.`)]
-      : [
-          element("p", {}, `${repliesTo.title}:`),
-          element("blockquote", {}, element("p", { dir: "auto" }, repliesTo.text)),
-        ];
-  return element("div", { class: "report-reply report-small", "data-testid": "replied" }, ...contents);
+  const reply = (...contents: Child[]): HTMLElement =>
+    element("div", { class: "report-reply report-small", "data-testid": "replied" }, ...contents);
+  const target = messages[(repliesTo.number ?? 0) - 1];
+  if (target !== undefined && target === above) return reply(`In reply to message ${target.number}, directly above.`);
+  if (target?.parts.some(({ kind }) => kind === "data"))
+    return reply(`In reply to message ${target.number}, from ${target.author}. See that message for its fields.`);
+  return reply(`${repliesTo.title}:`, element("blockquote", {}, textView(repliesTo.text)));
 }
 
-/** Renders a part in several blocks, because a malicious text could take seconds to lay out as one element. */
-function textView({ kind, text }: DisplayPart): HTMLElement {
-  const blocks = splitIntoBlocks(text).map((block) => element("span", { class: "report-block" }, block));
-  return element(
-    kind === "data" ? "pre" : "p",
-    { "data-part": kind, dir: kind === "text" ? "auto" : "ltr" },
-    ...blocks,
-  );
-}
-
-/** Renders an attachment's signed name and hash in a box, which a message's text cannot imitate. */
-function attachmentView(part: DisplayPart & { kind: "file" }, number: number, link: Child): HTMLElement {
-  return element(
-    "div",
-    { class: "report-attachment", "data-testid": "attachment" },
-    textView(part),
-    element("p", { class: "report-small" }, `File ${number}, SHA-256 `, element("code", {}, part.file.sha256)),
-    link,
-  );
-}
-
-/** Says that an attachment matches a supplied file. Any other status is one of the message's marks. */
+/**
+ * Says that an attachment matches a supplied file, which a printout leaves to the appendix. Any other status is one of
+ * the message's marks.
+ */
 function matchView(file: ReportedFile, pictures: Pictures): Child[] {
   if (file.status !== "matches") return [];
   const text = `File ${file.number}: ${file.text}`;
-  return [element("p", { class: "report-small", "data-file": file.status }, text), pictures.slotOf(file)];
+  return [element("p", { class: "report-small report-screen", "data-file": file.status }, text), pictures.viewOf(file)];
 }
 
 function markView(kind: string, isWarning: boolean, text: string): HTMLElement {

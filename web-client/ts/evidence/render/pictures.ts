@@ -26,19 +26,40 @@ function figure({ number }: ReportedFile, canvas: HTMLElement): HTMLElement {
   return element("figure", {}, element("figcaption", { class: "report-small" }, caption), canvas);
 }
 
+interface Slot {
+  readonly file: Blob;
+  /** The element that contains the picture, or the note that replaces it. */
+  readonly slot: HTMLElement;
+  /** The parent of `slot` on screen, below the attachment's message. */
+  readonly home: HTMLElement;
+}
+
 /** The pictures of one report. Each attachment that matches a supplied file has a slot, which `draw` fills. */
 export class Pictures {
-  readonly #slots = new Map<ReportedFile, { readonly file: Blob; readonly slot: HTMLElement }>();
+  readonly #slots = new Map<ReportedFile, Slot>();
 
   constructor({ files }: Report, supplied: readonly Blob[] = []) {
     for (const named of files) {
       const file = supplied[named.supplied ?? -1];
-      if (named.status === "matches" && file !== undefined) this.#slots.set(named, { file, slot: element("div") });
+      if (named.status !== "matches" || file === undefined) continue;
+      const slot = element("div");
+      this.#slots.set(named, { file, slot, home: element("div", {}, slot) });
     }
   }
 
-  slotOf(file: ReportedFile): HTMLElement | undefined {
-    return this.#slots.get(file)?.slot;
+  /** Returns the element that shows a file's picture on screen. */
+  viewOf(file: ReportedFile): HTMLElement | undefined {
+    return this.#slots.get(file)?.home;
+  }
+
+  /** Moves a file's picture into `parent` until printing ends. A copy would double the pictures' memory. */
+  moveWhilePrinting(file: ReportedFile, parent: HTMLElement): void {
+    const found = this.#slots.get(file);
+    if (found === undefined) return;
+    parent.append(found.slot);
+    parent.ownerDocument.defaultView?.addEventListener("afterprint", () => found.home.append(found.slot), {
+      once: true,
+    });
   }
 
   /** Draws each file only once, because a malicious member could reference the same file thousands of times. */
@@ -48,7 +69,7 @@ export class Pictures {
     for (const [named, { file, slot }] of this.#slots) {
       const first = firstUses.get(file);
       if (first !== undefined) {
-        if (this.slotOf(first)?.hasChildNodes())
+        if (this.#slots.get(first)?.slot.hasChildNodes())
           slot.append(note(`See file ${first.number} of message ${first.message}.`));
       } else if (drawn === PICTURES_MAX) {
         slot.append(note(`This report shows only the first ${PICTURES_MAX} pictures.`));

@@ -2,14 +2,31 @@
 import { type Comparison, compare } from "../comparison.js";
 import type { Report } from "../report.js";
 import { AppContent } from "./app_content.js";
+import {
+  appendixView,
+  attachmentsView,
+  explanationView,
+  findingsView,
+  identifiersView,
+  limitsView,
+} from "./appendix.js";
 import { type Child, element } from "./dom.js";
+import { membersView } from "./members.js";
 import { type MessageSource, messagesView, type Range } from "./messages.js";
 import { mount } from "./mount.js";
 import { checkRenderArguments, type Container, type RenderOptions } from "./options.js";
 import { Pictures } from "./pictures.js";
 import { signersView } from "./signers.js";
-import { findingsView, identifiersView, limitsView, summaryView } from "./summary.js";
-import { fileNameView, isServerChecked, nextStepButton, type Tone, verdictTone, verdictView } from "./verdict.js";
+import { checkingStepsView, summaryView } from "./summary.js";
+import {
+  caveatView,
+  fileNameView,
+  isServerChecked,
+  nextStepButton,
+  type Tone,
+  verdictTone,
+  verdictView,
+} from "./verdict.js";
 
 /**
  * An export's report and the name of its file.
@@ -102,23 +119,37 @@ function bodyView(sides: Sides, comparison: Comparison, onCompareFingerprint: ((
       .filter((side) => side.report.verdict === "failed")
       .flatMap((side) => [
         verdictView(side.report, fileNameView(side.label, side.fileName)),
-        identifiersView(side.report),
+        appendixView(identifiersView(side.report)),
       ]);
   const messages = comparedMessagesView(sides, comparison);
+  const shown = kind === "same" || kind === "unrelated" ? [main] : sides;
+  const attachments = shown.map((side) => attachmentsView(side, side.label));
   // One of the files may be forged. Both verdicts are withheld, because each file can still pass on its own.
   if (kind === "conflict" || kind === "two-keys") {
     const signers = sides.map((side) => signersView(side, side.label));
-    const caveat = element("p", { class: "report-quiet" }, report.caveat);
-    return [caveat, ...messages, summaryView(undefined, signers, notes), limitsView(report), identifiersView(report)];
+    return [
+      caveatView(report),
+      ...messages,
+      summaryView(undefined, notes),
+      checkingStepsView(),
+      appendixView(...signers, ...attachments, limitsView(report), identifiersView(report)),
+    ];
   }
-  const summary = summaryView(report, [signersView(main, main.label)], notes);
+  const summary = summaryView(report, notes);
   return [
     verdictView(report, fileNameView(main.label, main.fileName), nextStepButton(report, summary, onCompareFingerprint)),
+    membersView(main),
     ...messages,
     summary,
-    findingsView(report),
-    limitsView(report),
-    identifiersView(report),
+    checkingStepsView(),
+    appendixView(
+      signersView(main, main.label),
+      explanationView(report),
+      ...attachments,
+      findingsView(report),
+      limitsView(report),
+      identifiersView(report),
+    ),
   ];
 }
 

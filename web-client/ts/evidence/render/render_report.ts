@@ -4,12 +4,21 @@
  */
 import type { Report } from "../report.js";
 import { AppContent } from "./app_content.js";
+import {
+  appendixView,
+  attachmentsView,
+  explanationView,
+  findingsView,
+  identifiersView,
+  limitsView,
+} from "./appendix.js";
+import { membersView } from "./members.js";
 import { messagesView } from "./messages.js";
 import { mount } from "./mount.js";
 import { checkRenderArguments, type Container, type RenderOptions } from "./options.js";
 import { Pictures } from "./pictures.js";
 import { signersView } from "./signers.js";
-import { findingsView, identifiersView, limitsView, summaryView } from "./summary.js";
+import { checkingStepsView, summaryView } from "./summary.js";
 import { fileNameView, nextStepButton, verdictView } from "./verdict.js";
 
 /**
@@ -17,8 +26,8 @@ import { fileNameView, nextStepButton, verdictView } from "./verdict.js";
  * framework or CSS file, and works under any Content Security Policy.
  *
  * The report replaces the children of `container` at once, and the promise resolves when its pictures are drawn.
- * Messages appear 50 at a time, and all of them are printed. The colours follow the page's `color-scheme`, or the CSS
- * variables `--conclave-text` and `--conclave-background`.
+ * Messages appear 50 at a time. All of them are printed, followed by an appendix on a new page. The colours follow the
+ * page's `color-scheme`, or the CSS variables `--conclave-text` and `--conclave-background`.
  *
  * @example
  * ```js
@@ -36,16 +45,23 @@ export async function renderReport(container: Container, report: Report, options
   const { fileName, files, onCompareFingerprint, signal } = options;
   signal?.throwIfAborted();
   const source = { report, pictures: new Pictures(report, files), app: new AppContent(report, options) };
-  const summary = summaryView(report, [signersView(source)]);
+  const summary = summaryView(report);
   const nextStep = nextStepButton(report, summary, onCompareFingerprint);
   mount(container, [
     verdictView(report, fileName && fileNameView("File", fileName), nextStep),
     source.app.statementsView(),
+    membersView(source),
     messagesView(source),
     summary,
-    findingsView(report),
-    limitsView(report),
-    identifiersView(report),
+    checkingStepsView(),
+    appendixView(
+      signersView(source),
+      explanationView(report),
+      attachmentsView(source),
+      findingsView(report),
+      limitsView(report),
+      identifiersView(report),
+    ),
   ]);
   await source.pictures.draw(signal);
 }

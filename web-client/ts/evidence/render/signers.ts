@@ -56,7 +56,7 @@ export function signersView({ report: { result }, app }: MessageSource, caption?
       element(
         "tr",
         {},
-        element("th", { scope: "row" }, id, " ", app.nameView(member.agent), " ", deviceView(member, id)),
+        element("th", { scope: "row" }, id, " ", app.nameView(member), " ", deviceView(member, id)),
         signedCell(posts, member, "actionSigners"),
         signedCell(posts, member, "durabilitySigners"),
       ),

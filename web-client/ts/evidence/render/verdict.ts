@@ -1,9 +1,8 @@
 /** Renders the coloured box at the top of a report, and defines the colours and symbols that the findings share. */
 import type { Finding } from "../finding_types.js";
-import { withCountedSignatures } from "../inactive_signers.js";
 import type { Report } from "../report.js";
-import { signedBySentences } from "../report_headline.js";
 import { type Severity, severityOf } from "../severity.js";
+import { TIME_ZONE_TEXT, withoutTimeZone } from "../short_times.js";
 import { button, type Child, element, untrustedText } from "./dom.js";
 
 /** The symbol for each colour in styles.ts. It conveys the same information in print, and to colour-blind readers. */
@@ -55,16 +54,11 @@ export function nextStepButton(
   });
 }
 
-/**
- * Returns the headline's nodes. If a grey headline has two sentences, only the first is bold, because the second is
- * routine whenever a member was offline. A headline with a warning is bold throughout.
- */
-function headlineView({ verdict, headline, result }: Report): Child[] {
-  const isGrey = verdict === "open-ended" && result?.signaturesValid;
-  const sentences = isGrey ? signedBySentences(withCountedSignatures(result), true) : [];
-  if (sentences.length < 2) return [headline];
-  const lead = `${sentences[0]}. `;
-  return [lead, element("span", { class: "report-routine" }, headline.slice(lead.length))];
+/** Renders the line below the verdict. For a failed check it is the summary, which says what is wrong. */
+export function caveatView({ verdict, caveat, summary, messages }: Report): HTMLElement {
+  const isFailed = verdict === "failed";
+  const hasTimes = !isFailed || messages.length > 0;
+  return element("p", { class: "report-quiet" }, isFailed ? summary : caveat, hasTimes && ` ${TIME_ZONE_TEXT}`);
 }
 
 /**
@@ -72,7 +66,7 @@ function headlineView({ verdict, headline, result }: Report): Child[] {
  * summary, so that the first message is visible on a phone without scrolling.
  */
 export function verdictView(report: Report, fileName: Child, nextStep?: Child): HTMLElement {
-  const { verdict, headline, advice, caveat, summary } = report;
+  const { verdict, headline, advice } = report;
   const tone = verdictTone(report);
   const size = headline.length > LONG_HEADLINE_LENGTH && "report-long";
   return element(
@@ -82,11 +76,11 @@ export function verdictView(report: Report, fileName: Child, nextStep?: Child): 
     element(
       "div",
       { class: "report-verdict", "data-tone": tone, "data-testid": "verdict", "data-verdict": verdict },
-      element("h2", { class: size, "data-sign": SIGNS[tone] }, ...headlineView(report)),
-      ...advice.map((line) => element("p", {}, line)),
+      // A question mark would cast doubt on the signatures, which a grey verdict confirms.
+      element("h2", { class: size, "data-sign": tone !== "open" && SIGNS[tone] }, headline),
+      ...advice.map((line) => element("p", {}, withoutTimeZone(line))),
     ),
     nextStep,
-    // The summary of a failed check says what is wrong, so it stays with the verdict.
-    element("p", { class: "report-quiet" }, verdict === "failed" ? summary : caveat),
+    caveatView(report),
   );
 }
