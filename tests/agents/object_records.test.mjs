@@ -171,11 +171,7 @@ describe("an AgentObject with onRecord", { concurrency: true, timeout: 12 * DEFA
     await fay.send("agent:desk", "my diagnosis");
     await recordOf("desk", fay);
     await eventually("the status", async () => {
-      await objects.call(
-        "desk",
-        "runSql",
-        `UPDATE "conclave.records" SET attempts = 6 WHERE address = '${fay.address}'`,
-      );
+      await objects.call("desk", "runSql", `UPDATE "conclave.jobs" SET attempts = 6 WHERE name = '${fay.address}'`);
       const { stdout, stderr } = await runOperator(url(), ["status"]);
       return /`onRecord` keeps failing for 1 of/.test(stdout + stderr);
     });
@@ -275,7 +271,12 @@ describe("an AgentObject with onRecord", { concurrency: true, timeout: 12 * DEFA
     await max.send("agent:eraser", "hello");
     await recordOf("eraser", max);
     const erase = async () =>
-      (await objects.call("eraser", "conclaveErase", { user: max.user, devices: [max.address] })).body.isDone;
+      (
+        await objects.call("eraser", "conclaveOperate", {
+          name: "erase",
+          erasure: { user: max.user, devices: [max.address] },
+        })
+      ).body.isDone;
     assert.equal(await erase(), false);
     await setFault("eraser", max, null);
     await eventually("the late write", () => objects.call("eraser", "get", `profile:${max.user}`));
@@ -337,7 +338,7 @@ describe("an AgentObject with onRecord", { concurrency: true, timeout: 12 * DEFA
     await objects.call("plain", "pause");
     const stored = [...(await objects.call("plain", "tables")), ...(await objects.call("plain", "keys"))];
     assert.deepEqual(
-      stored.filter((name) => /^conclave\.(held-)?records/.test(name)),
+      stored.filter((name) => /^conclave\.(jobs|records)/.test(name)),
       [],
     );
     await objects.call("plain", "put", "has onRecord", true);
@@ -357,8 +358,8 @@ describe("an AgentObject with onRecord", { concurrency: true, timeout: 12 * DEFA
     for (let number = 0; number < 25; number += 1) last = await send(last, number);
     await certified("flooded", jon, 25);
     await objects.call("flooded", "pause");
-    const full = "progress = json_set(progress, '$.volumeBytes', 1e9)";
-    await objects.call("flooded", "runSql", `UPDATE "conclave.records" SET ${full}`);
+    const full = "state = json_set(state, '$.progress.volumeBytes', 1e9)";
+    await objects.call("flooded", "runSql", `UPDATE "conclave.jobs" SET ${full}`);
     await objects.call("flooded", "start");
     await send(last, 25);
     const excerpt = await recordOf("flooded", jon, ({ from }) => from > 0);

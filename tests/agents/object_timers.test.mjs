@@ -128,7 +128,7 @@ describe("an AgentObject with timers", { concurrency: true, timeout: 12 * DEFAUL
   test("reports a timer that keeps failing in its health check", async () => {
     await objects.call("worn", "setWornOutTimer", "always fails");
     await assertNotes("worn", ["error: planted"]);
-    const { body } = await objects.call("worn", "conclaveHealth");
+    const { body } = await objects.call("worn", "conclaveOperate", { name: "health" });
     assert.deepEqual([body.problems, body.failingTimers], [[], { count: 1, names: ["always fails"], dropped: 0 }]);
   });
 

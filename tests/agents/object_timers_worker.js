@@ -48,7 +48,7 @@ export class Agent extends Auctioneer {
   /** Sets a timer as if its handler had failed 14 times, so that one more failure uses up its quick attempts. */
   async setWornOutTimer(name) {
     const setting = this.setTimer(name, 0);
-    this.ctx.storage.sql.exec('UPDATE "conclave.timers" SET attempts = 14');
+    this.ctx.storage.sql.exec('UPDATE "conclave.jobs" SET attempts = 14');
     await setting;
   }
 

@@ -34,7 +34,7 @@ function fakeNamespace(reached, jurisdiction = "") {
     fetch: async () => new Response(),
     listOrders: respond,
     pause: async () => undefined,
-    conclaveHealth: respond,
+    conclaveOperate: respond,
     conclaveWebhook: async () => 204,
   };
   /** @param {string} id @param {{ locationHint?: string | undefined }} [options] */

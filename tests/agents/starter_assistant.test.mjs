@@ -559,6 +559,19 @@ describe("the starter assistant's failure handling", () => {
     assert.equal((await reportOn(oli, yes)).result.existedBefore, result.existedBefore);
   });
 
+  test("an order that 0.9.0 left running is finished once after the upgrade", async () => {
+    await using ora = await deviceOf("ora");
+    const { purchase, yes } = await approveRefund(ora, undefined);
+    await until("the call", () => purchase.attempts === 1);
+    await call("storeJobsAsRelease09");
+    purchase.status = 200;
+    await objects.restart();
+    await assertChatWorks(ora);
+    await replyTo(ora, yes, /^Done/);
+    await until("the job to end", async () => !(await call("hasJob", yes.hash)));
+    assert.deepEqual([purchase.attempts, await call("hasJob", "agent:recorded")], [2, true]);
+  });
+
   test("an order stops with an unknown outcome if a deploy changes its action's description", async () => {
     await using pam = await deviceOf("pam");
     const { purchase, yes } = await approveRefund(pam, 503);
@@ -577,12 +590,12 @@ describe("the starter assistant's failure handling", () => {
     await retryLater(pat, yes, HOUR_MS, /^Outcome unknown: .*within an hour/s);
   });
 
-  test("an order is rejected if its timer cannot be set or the user has three orders in progress", async () => {
+  test("an order is rejected if the agent has 1,000 orders in progress, or the user three", async () => {
     await using pia = await deviceOf("pia");
     const proposal = await say(pia, "order tea");
-    await call("fillTimers");
+    await call("fillOrders");
     assert.match((await say(pia, "Yes", proposal)).text, /too busy/);
-    await call("clearTimers");
+    await call("clearOrders");
     assert.deepEqual(await ordersOf(pia), []);
 
     const pending = [];
@@ -597,7 +610,7 @@ describe("the starter assistant's failure handling", () => {
     await until("the call", () => purchase.attempts === 1);
     await call("forget", ray.address);
     purchase.response.end();
-    await until("the timer to end", async () => !(await call("hasTimer", yes.hash)));
+    await until("the job to end", async () => !(await call("hasJob", yes.hash)));
     assert.deepEqual(await statusesOf(ray), ["done"]);
   });
 
@@ -619,7 +632,7 @@ describe("the starter assistant's failure handling", () => {
     // The action ends after the conversation is deleted, but before the erasure is complete.
     await call("whenHeld");
     purchase.response.end();
-    await until("the timer to end", async () => !(await call("hasTimer", yes.hash)));
+    await until("the job to end", async () => !(await call("hasJob", yes.hash)));
     await call("release");
     await erasing;
     assert.deepEqual(

@@ -1,6 +1,7 @@
 // The starter's Worker, adapted to the binding name that `AgentObjects` uses and extended with test methods for
 // `AgentObjects.call`. support/template_worker.mjs runs a copy of this file against either template.
 import { Approvals } from "@conclave/client/cloudflare";
+import { agentLinks } from "../../target/client-package/dist/cloudflare/approvals/agent_link.js";
 import worker, {
   Assistant as RealAssistant,
   ConclaveRegistry as RealRegistry,
@@ -216,25 +217,35 @@ export class Assistant extends RealAssistant {
     isRegistryDown = isDown;
   }
 
-  /** Moves an order's approval into the past, and fires its timer now. */
+  /** Moves an order's approval into the past, and makes its job due now. */
   ageOrder(id, ms) {
     this.ctx.storage.sql.exec('UPDATE "conclave.orders" SET approvedAt = approvedAt - ? WHERE id = ?', ms, id);
-    return this.setTimer(`order:${id}`, Date.now());
+    agentLinks.get(this).approvals.queue.schedule({ name: id, dueAt: Date.now(), attempts: 0, state: null });
   }
 
-  /** Sets timers until the agent reaches its timer limit. */
-  async fillTimers() {
-    for (let count = 0; count < 1_000; count++) await this.setTimer(`filler:${count}`, 9e12).catch(() => {});
+  /** Adds jobs until the agent has reached its limit on orders. */
+  fillOrders() {
+    const statement = `INSERT INTO "conclave.jobs" VALUES ('order', ?, 9e12, 0, 'null')`;
+    for (let count = 0; count < 1_000; count++) this.ctx.storage.sql.exec(statement, `filler:${count}`);
   }
 
-  clearTimers() {
-    for (let count = 0; count < 1_000; count++) this.deleteTimer(`filler:${count}`);
+  clearOrders() {
+    this.ctx.storage.sql.exec(`DELETE FROM "conclave.jobs" WHERE name GLOB 'filler:*'`);
   }
 
-  hasTimer(id) {
-    return (
-      this.ctx.storage.sql.exec('SELECT 1 FROM "conclave.timers" WHERE name = ?', `order:${id}`).toArray().length > 0
-    );
+  hasJob(name) {
+    return this.ctx.storage.sql.exec('SELECT 1 FROM "conclave.jobs" WHERE name = ?', name).toArray().length > 0;
+  }
+
+  /** Stores the orders' jobs as the timers of 0.9.0, beside its table of records with one row. */
+  storeJobsAsRelease09() {
+    const { sql, kv } = this.ctx.storage;
+    sql.exec(`CREATE TABLE "conclave.timers" AS SELECT 'order:' || name AS name, 0 AS dueAt, 0 AS attempts
+      FROM "conclave.jobs" WHERE kind = 'order'`);
+    sql.exec(`CREATE TABLE "conclave.records" AS SELECT 'agent:recorded' AS address,
+      NULL AS dueAt, 0 AS notBefore, 0 AS attempts, 0 AS isBehind, '{}' AS progress`);
+    sql.exec('DROP TABLE "conclave.jobs"');
+    kv.delete("conclave.jobs-version");
   }
 
   forget(address) {

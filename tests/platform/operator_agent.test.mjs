@@ -91,12 +91,13 @@ describe("operator commands that call the agent", () => {
     }
   });
 
-  test("`status` warns about failing and deleted timers, without calling the agent broken", async () => {
+  test("`status` warns about failing jobs and deleted timers, without calling the agent broken", async () => {
     const failingTimers = { count: 3, names: ["close:7", "no\x1b[2J"], dropped: 2 };
-    onRoute = () => [200, { name: "desk", problems: [], failingTimers }];
+    onRoute = () => [200, { name: "desk", problems: [], failingTimers, failingOrders: 4 }];
     const { code, stdout } = await run("status");
     assert.equal(code, 3, stdout);
     assert.match(stdout, /^Agent +works$[^]*failing for 3 of its timers: "close:7", .*, …$[^]*deleted 2 of its/m);
+    assert.match(stdout, /post the outcome of 4 of its orders/);
     assert.doesNotMatch(stdout, /[^\P{C}\n]/u);
   });
 

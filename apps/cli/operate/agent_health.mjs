@@ -15,6 +15,7 @@ import { quoteUntrusted } from "../shared/terminal.mjs";
  * @property {string[]} advice What the operator should do about the problem.
  * @property {FailingTimers} [failingTimers] The app's timers that keep failing, even if the agent itself works.
  * @property {number} [failingRecords] The number of conversations whose record keeps failing.
+ * @property {number} [failingOrders] The number of finished orders whose outcome cannot be posted.
  * @property {boolean} [hasApprovals] Whether the agent uses `Approvals`, and so has orders to back up.
  */
 
@@ -46,8 +47,8 @@ export async function checkAgent(route) {
         : [`Check the Worker's log. If the Worker has no agent, make it return 404 for paths under ${ROUTE_PATH}.`];
     return { state: "unreachable", problem: error.message, advice };
   }
-  const { failingTimers, failingRecords, hasApprovals } = response;
-  const details = { failingTimers, failingRecords, hasApprovals };
+  const { failingTimers, failingRecords, failingOrders, hasApprovals } = response;
+  const details = { failingTimers, failingRecords, failingOrders, hasApprovals };
   if (response.problems.length === 0) return { state: "works", advice: [], ...details };
   const [{ code, message }] = response.problems;
   const advice = FINAL_CODES.includes(code)
@@ -68,13 +69,12 @@ export function agentWarnings({ state, problem, advice }) {
 }
 
 /**
- * Returns a warning if any of the app's timers keep failing, and another if some were deleted for that reason.
+ * Returns a warning for each kind of job that keeps failing, and another if timers were deleted for that reason.
  * @param {AgentHealth} health
  * @returns {string[]}
  */
-export function timerWarnings({ failingTimers }) {
-  if (failingTimers === undefined) return [];
-  const { count, names, dropped } = failingTimers;
+export function jobWarnings({ failingTimers, failingRecords, failingOrders }) {
+  const { count = 0, names = [], dropped = 0 } = failingTimers ?? {};
   const warnings = [];
   if (count > 0) {
     const listed = names.map(quoteUntrusted).join(", ") + (count > names.length ? ", …" : "");
@@ -89,20 +89,19 @@ export function timerWarnings({ failingTimers }) {
         "The Worker's log names them. This warning ends 30 days after the last deletion.",
     );
   }
+  if (failingRecords) {
+    warnings.push(
+      `your agent's \`onRecord\` keeps failing for ${Number(failingRecords)} of its conversations\n` +
+        "Each record is retried at least daily. See the Worker's log for the errors.",
+    );
+  }
+  if (failingOrders) {
+    warnings.push(
+      `your agent keeps failing to post the outcome of ${Number(failingOrders)} of its orders\n` +
+        "Each post is retried at least daily. See the Worker's log for the errors.",
+    );
+  }
   return warnings;
-}
-
-/**
- * Returns a warning if the agent keeps failing to hand over any of its records.
- * @param {AgentHealth} health
- * @returns {string[]}
- */
-export function recordWarnings({ failingRecords }) {
-  if (!failingRecords) return [];
-  return [
-    `your agent's \`onRecord\` keeps failing for ${Number(failingRecords)} of its conversations\n` +
-      "Each record is retried at least daily. See the Worker's log for the errors.",
-  ];
 }
 
 function replaceAgentAdvice(/** @type {string | undefined} */ name) {

@@ -2,7 +2,7 @@
 
 /** @import { Context } from "./commands.mjs" */
 /** @import { DeploymentClient, Usage } from "./deployment_client.mjs" */
-import { agentWarnings, checkAgent, recordWarnings, timerWarnings } from "./agent_health.mjs";
+import { agentWarnings, checkAgent, jobWarnings } from "./agent_health.mjs";
 import { forEachInParallel, REGISTRY_LOST_MESSAGE } from "./deployment_client.mjs";
 import { reshardWarnings } from "./reshard.mjs";
 import { showProgress, formatSize, formatTable } from "../shared/terminal.mjs";
@@ -45,8 +45,7 @@ export async function reportStatus(/** @type {Context} */ { deployment, agent, b
     );
   // Skip the agent check if the backend is down, because it would always fail.
   const health = found.serving && !backendOnly ? await checkAgent(agent) : undefined;
-  const agentChecks = [agentWarnings, timerWarnings, recordWarnings];
-  for (const warning of health ? agentChecks.flatMap((check) => check(health)) : []) warnings.add(warning);
+  for (const warning of health ? [...agentWarnings(health), ...jobWarnings(health)] : []) warnings.add(warning);
   const facts = [
     ["Deployment", `${found.identifier} at ${deployment.url}, version ${found.version}`],
     ["Health check", found.serving ? "passes" : "fails"],

@@ -53,6 +53,7 @@ export class AgentRouteClient {
    *   problems: { code: string, message: string }[],
    *   failingTimers?: FailingTimers,
    *   failingRecords?: number,
+   *   failingOrders?: number,
    *   hasApprovals?: boolean,
    * }>}
    */

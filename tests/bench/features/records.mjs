@@ -41,7 +41,8 @@ class WitnessedConversation {
   }
 
   #setEarliestRecord(time) {
-    const statement = `UPDATE "conclave.records" SET notBefore = ${time} WHERE address = '${this.device.address}'`;
+    const state = `json_set(state, '$.notBefore', ${time})`;
+    const statement = `UPDATE "conclave.jobs" SET state = ${state} WHERE name = '${this.device.address}'`;
     return this.objects.call("witness", "runSql", statement);
   }
 }

@@ -9,43 +9,33 @@
  */
 import { DurableObject } from "cloudflare:workers";
 import { hasCode, invalidOptionsError, unavailableError } from "../rules/errors.js";
-import { errorFields, type LogFields } from "../rules/log/line.js";
+import { errorFields } from "../rules/log/line.js";
 import wasm from "../conclave_web_client_bg.wasm";
-import type { ConversationCache } from "../endpoint/conversation_cache.js";
 import type { Endpoint, EndpointOptions, OpenOptions } from "../endpoint/endpoint.js";
-import { internalsOf } from "../endpoint/internals.js";
 import { createLog } from "../endpoint/log.js";
 import { openInDurableObject } from "../endpoint/open_variants.js";
 import type { DeploymentOptions } from "../endpoint/opening/open_options.js";
-import { sleepOrThrow, withDeadline } from "../time/timer.js";
+import { sleepOrThrow } from "../time/timer.js";
 import type { AgentAddress, Message, UserAddress } from "../rules/types.js";
-import { abortable } from "../rules/util/abort.js";
 import { isUrl } from "../rules/util/type_guards.js";
 import type { Reply } from "../agents/reply.js";
 import type { MessageContext } from "../agents/types.js";
-import { agentLinks, type AttachedApprovals } from "./approvals/agent_link.js";
-import type { OrderRow } from "./approvals/rules/order_backup.js";
-import type { AgentComponents } from "./agent_components.js";
-import { AwakeAgent } from "./awake_agent.js";
+import { type AgentLink, agentLinks } from "./approvals/agent_link.js";
+import { type AgentComponents, AwakeAgent, type OpenedEndpoint } from "./awake_agent.js";
 import { getAwakeAgentMap } from "./awake_agent_map.js";
-import { eraseUser } from "./erasure.js";
-import { ErasureLeftovers, queuedTopics } from "./erasure_leftovers.js";
-import { toHealthProblem, requireKeyInRegistry } from "./health.js";
 import { AgentSuccessionStore } from "./agent_succession_store.js";
-import { MaintenanceRunner, restartMaintenance } from "./maintenance.js";
+import { restartMaintenance } from "./maintenance.js";
 import { loopbackBackendOptions } from "./loopback_backend.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
-import { RecordQueue } from "./record_queue.js";
-import { FLUSH_ROUNDS_MAX, mayHavePendingRecords, pruneRecords, RecordRunner } from "./record_runner.js";
+import { answerOperator, type OperatedAgent } from "./operator_calls.js";
+import type { OperatorCall } from "./operator_route.js";
+import { FLUSH_ROUNDS_MAX, RecordQueue } from "./record_queue.js";
 import type { ConversationRecord, RecordContext } from "./record_types.js";
-import { ReplyBudget } from "./reply_budget.js";
 import { type JsonResponse, respondWith } from "./rules/json_response.js";
-import type { EraseProgress, EraseRequest, PurgeProgress, PurgeRequest } from "./rules/erasure.js";
 import { nameTakenError, parseFormerNames } from "./rules/agent_succession.js";
 import { AlarmSchedule } from "./alarm_schedule.js";
 import type { TimerContext } from "./timer_context.js";
 import { Timers } from "./timers.js";
-import { StorageCleanup } from "./storage_cleanup.js";
 import { parseWebhookPayload, readVerifiedBody } from "./webhook.js";
 
 const IDENTITY_KEY = "conclave.identity";
@@ -59,12 +49,6 @@ const ALARM_MS_MAX = 300_000;
 
 /** How often the alarm polls for due maintenance while the agent is open. */
 const POLL_MS = 10_000;
-
-/** How long an erase request waits for running `onMessage` calls for that user before telling the caller to retry. */
-const ERASE_WAIT_MS = 5_000;
-
-/** The timeout for `onErase`. Without it, a hung call would keep the agent open forever. */
-const ON_ERASE_MS_MAX = 20_000;
 
 const noTimerHandlerError = () => invalidOptionsError("timers require an `onTimer` method");
 
@@ -140,10 +124,12 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   /** Which agent this object runs, and which agents it has run before. */
   readonly #agentHistory = new AgentSuccessionStore(this.ctx.storage);
   readonly #schedule = new AlarmSchedule(this.ctx.storage);
-  readonly #timers = new Timers(this.ctx.storage);
-  readonly #records = new RecordQueue(this.ctx.storage);
-  /** Set if the app's class has created an `Approvals`. */
-  #approvals: AttachedApprovals | undefined;
+  readonly #timers = new Timers(this.ctx.storage, (name, context) => {
+    // A stored timer can outlive `onTimer`, which a later deploy may have removed from the app's class.
+    if (this.onTimer === undefined) throw noTimerHandlerError();
+    return this.onTimer(name, context);
+  });
+  readonly #records = new RecordQueue(this.ctx.storage, (record, context) => this.onRecord?.(record, context));
   /** The running agent, or `undefined` while it is asleep. */
   #awake: AwakeAgent | undefined;
   /** The agent name used in the most recent attempt to open, even if that attempt failed. */
@@ -151,9 +137,12 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   /** The agent's log. Each time the agent opens, this is replaced with one that writes to the app's `logger`. */
   #log = createLog(undefined, this.ctx.id.name);
 
-  /** Passes an error to `onError` asynchronously, so that an exception thrown by `onError` cannot stop the agent. */
-  readonly #report = (error: unknown, ids?: LogFields): void =>
-    void Promise.resolve().then(() => this.onError(error, ids));
+  readonly #link: AgentLink = {
+    storage: this.ctx.storage,
+    withEndpoint: (action) => this.withEndpoint(action),
+    // The call is asynchronous, so that an exception thrown by the app's `onError` cannot stop the agent.
+    onError: (error, ids) => void Promise.resolve().then(() => this.onError(error, ids)),
+  };
 
   /** @internal Apps see the `DurableObject` constructor instead. */
   constructor(ctx: unknown, env: Env) {
@@ -161,18 +150,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     // After a hot reload, the previous instance's agent may still be open. Close it, because it runs stale code and
     // would miss this instance's webhooks and timers.
     getAwakeAgentMap().get(this.ctx.id)?.giveWay();
-    agentLinks.set(this, {
-      storage: this.ctx.storage,
-      attach: (approvals) => {
-        if (this.#approvals !== undefined) throw invalidOptionsError("an agent can have only one `Approvals`");
-        this.#approvals = approvals;
-      },
-      setTimer: (name, at) => this.#setTimer(name, at),
-      deleteTimer: (name) => this.#timers.delete(name),
-      withEndpoint: (action) => this.withEndpoint(action),
-      runTask: async (task, ids) => this.#awake?.runTask(task, ids),
-      onError: this.#report,
-    });
+    agentLinks.set(this, this.#link);
   }
 
   /**
@@ -223,7 +201,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   /**
    * Receives a conversation's evidence soon after its posts are certified, including the agent's own. Store
    * `record.file` under `record.name`, and each of `record.files` under its hash, outside this object. To act on a
-   * post, check that it `isNew` and `isReliable`, and make the action idempotent by the post's `hash`.
+   * post, check that it `isNew` and `isReliable`, and make the action idempotent by your own id for it, such
+   * as an offer's. A post's `hash` will not do, because the same offer can be posted and accepted twice.
    *
    * The first post after a pause gets a record within seconds. A conversation's records are then at least 5 to 55
    * seconds apart, depending on its length, and the last post always gets one. When you first add this method, it is
@@ -280,12 +259,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    */
   protected async setTimer(name: string, at: number | Date): Promise<void> {
     if (this.onTimer === undefined) throw noTimerHandlerError();
-    return this.#setTimer(name, at);
-  }
-
-  async #setTimer(name: string, at: number | Date): Promise<void> {
     this.#timers.set(name, at);
-    if (this.#awake?.isClosing === false) return this.#awake.onTimerSet();
+    if (this.#awake?.isClosing === false) return;
     // The alarm handler does not open the agent unless an identity is stored.
     if (this.#identity() === undefined) this.#createIdentity();
     await this.#schedule.onTimerSet(Number(at));
@@ -341,12 +316,14 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    *   or timestamp, or posts keep arriving.
    */
   async pause(): Promise<void> {
+    const records = this.#records;
     const hasRecords = this.onRecord !== undefined && this.#identity() !== undefined;
-    if (!hasRecords || (this.#awake === undefined && !mayHavePendingRecords(this.ctx.storage))) return this.#close();
+    if (!hasRecords || (this.#awake === undefined && !records.mayBeBehind && records.dueAt === Infinity))
+      return this.#close();
     for (let round = 0; round < FLUSH_ROUNDS_MAX; round += 1) {
-      await this.#withAwakeAgent((agent) => agent.flushRecords());
+      await this.#withOpenAgent((opened) => records.flush(opened));
       await this.#close();
-      if (!this.#records.isBehind) return;
+      if (!records.mayBeBehind) return;
     }
     throw unavailableError("the agent is paused, but its latest posts have no record yet");
   }
@@ -379,78 +356,18 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     return (await this.#handleWebhook(request)).status;
   }
 
-  /** @internal Handles an erase request that `routeOperator` has authenticated. */
-  conclaveErase(erasure: EraseRequest): Promise<JsonResponse> {
-    return respondWith(() =>
-      this.#withAwakeAgent((agent) => agent.withComponents((opened) => this.#erase(agent, opened, erasure))),
-    );
-  }
-
-  /**
-   * Runs one step of erasing a user. The app's data goes last, once no message can recreate it.
-   */
-  async #erase(agent: AwakeAgent, opened: AgentComponents, erasure: EraseRequest): Promise<EraseProgress> {
-    const { user } = erasure;
-    // The orders go first, so that none starts or ends unreported while the rest is erased. Their ids get a response
-    // of their own, because a later failure would lose them. That response can be lost too, so they are also logged.
-    const unknownOrders = this.#approvals?.erase(user) ?? [];
-    for (const order of unknownOrders) this.#log.warn("a running order was erased, so it has no outcome", { order });
-    if (unknownOrders.length > 0) return { isDone: false, conversations: 0, unknownOrders };
-
-    const erased = await eraseUser(this.ctx.storage, opened, erasure);
-    if (!erased.isDone) return erased;
-    await pruneRecords(this.#records, opened.endpoint);
-    // A running `onRecord` call could store the user's data again after `onErase`.
-    if ((await opened.records?.waitForForgotten(ERASE_WAIT_MS)) === false) return { ...erased, isDone: false };
-    // Wait even without an `onErase`, because a running handler may still be caching one of the user's files.
-    if (!(await agent.waitForMessagesOf(user, ERASE_WAIT_MS))) return { ...erased, isDone: false };
-    const timeoutError = () => new Error(`\`onErase\` took longer than ${ON_ERASE_MS_MAX / 1000} s`);
-    await withDeadline({ ms: ON_ERASE_MS_MAX, late: timeoutError }, undefined, (signal) =>
-      abortable(Promise.resolve(this.onErase?.(user)), signal),
-    );
-    // A handler that was still running may have opened a proposal.
-    this.#approvals?.erase(user);
-    return erased;
-  }
-
-  /** @internal Returns a page of orders for a backup that `routeOperator` has authenticated, without opening. */
-  conclaveReadOrders(after: string): Promise<JsonResponse> {
-    return respondWith(async () => this.#requireApprovals().readOrders(after));
-  }
-
-  /** @internal Restores a page of orders that `routeOperator` has authenticated, without opening. */
-  conclaveRestoreOrders(rows: readonly OrderRow[]): Promise<JsonResponse> {
-    return respondWith(async () => ({ added: this.#requireApprovals().restoreOrders(rows) }));
-  }
-
-  #requireApprovals(): AttachedApprovals {
-    if (this.#approvals === undefined) throw invalidOptionsError("the agent has no `Approvals` to keep orders in");
-    return this.#approvals;
-  }
-
-  /** @internal Handles a purge request that `routeOperator` has authenticated. An empty one does not wake the agent. */
-  conclavePurge(purge: PurgeRequest): Promise<JsonResponse> {
-    return respondWith(async (): Promise<PurgeProgress> => {
-      if (purge.topics.length + purge.files.length > 0)
-        await this.#withOpenAgent(({ leftovers }) => leftovers.purge(purge));
-      return { topics: queuedTopics(this.ctx.storage) };
-    });
-  }
-
-  /**
-   * @internal Handles a health check that `routeOperator` has authenticated. An agent's failure is reported in the
-   *   response rather than thrown.
-   */
-  async conclaveHealth(): Promise<JsonResponse> {
-    const problems = await this.#withOpenAgent(({ endpoint }) => requireKeyInRegistry(endpoint)).then(
-      () => [],
-      (thrown: unknown) => [toHealthProblem(thrown)],
-    );
-    const name = this.#agentHistory.currentName ?? this.#triedName;
-    // An undefined field is left out of the response.
-    const failingRecords = this.onRecord && this.#records.failingCount;
-    const hasApprovals = this.#approvals !== undefined;
-    return { status: 200, body: { name, problems, failingTimers: this.#timers.failing, failingRecords, hasApprovals } };
+  /** @internal Handles a call that `routeOperator` has authenticated. */
+  conclaveOperate(call: OperatorCall): Promise<JsonResponse> {
+    const agent: OperatedAgent = {
+      ...this.#link,
+      timers: this.#timers,
+      records: this.#records,
+      hasOnRecord: this.onRecord !== undefined,
+      name: () => this.#agentHistory.currentName ?? this.#triedName,
+      withOpenAgent: (action) => this.#withOpenAgent(action),
+      onErase: (user) => this.onErase?.(user),
+    };
+    return respondWith(() => answerOperator(agent, call));
   }
 
   async #handleWebhook(request: Request): Promise<Response> {
@@ -508,16 +425,13 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   #wake(): AwakeAgent {
-    const agent = new AwakeAgent(this.#schedule, this.ctx.storage, this.#timers, {
+    const records = this.onRecord && this.#records;
+    const agent = new AwakeAgent(this.#schedule, this.ctx.storage, {
       onMessage: (message, context) => this.onMessage?.(message, context),
-      onTimer: async (name, context) => {
-        if (this.#approvals?.ownsTimer(name)) return this.#approvals.onTimer(name, context);
-        // A stored timer can outlive `onTimer`, which a later deploy may have removed from the app's class.
-        if (this.onTimer === undefined) throw noTimerHandlerError();
-        await this.onTimer(name, context);
-      },
-      recordsDueAt: () => (this.onRecord === undefined ? Infinity : this.#records.dueAt),
-      onError: this.#report,
+      // The orders start first, because they take over their former timers.
+      queues: [this.#link.approvals?.queue, this.#timers, records].filter((queue) => queue !== undefined),
+      records,
+      onError: this.#link.onError,
     });
     // Drop the references to the agent so that its wasm instance can be freed. This callback is registered first, so it
     // runs before anything else that awaits `closed`.
@@ -531,8 +445,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     return agent;
   }
 
-  /** Opens the endpoint and creates the other components that the agent needs while it is awake. */
-  async #open(): Promise<AgentComponents> {
+  async #open(): Promise<OpenedEndpoint> {
     const { storage } = this.ctx;
     const { objectName, signingKey } = this.#identity() ?? this.#createIdentity();
     const { previousNames, concurrency = 1, ...given } = await this.options(objectName);
@@ -548,7 +461,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     const endpoint = await openInDurableObject(
       storage,
       { ...options, wasm } as OpenOptions,
-      this.#report,
+      this.#link.onError,
       agent.prefix,
     ).catch((thrown: unknown) => {
       throw hasCode(thrown, "name-taken") ? nameTakenError(name, thrown) : thrown;
@@ -558,27 +471,11 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
       // mistyped name destroys nothing.
       if (this.#agentHistory.recordOpened(agent, Date.now())) {
         restartMaintenance(storage);
-        const dropped = this.#records.pending().length;
-        if (dropped > 0)
-          this.#report(
-            new Error(`the former agent's pending records were dropped, for ${dropped} of its conversations`),
-          );
-        this.#records.clear();
+        const dropped = this.#records.clear();
+        const loss = `the former agent's pending records were dropped, for ${dropped} of its conversations`;
+        if (dropped > 0) this.#link.onError(new Error(loss));
       }
-      // An endpoint in a Durable Object always has a cache, because it loads conversations on demand.
-      const cache = internalsOf(endpoint).conversationCache as ConversationCache;
-      return {
-        endpoint,
-        cache,
-        webhook: { url, signingKey },
-        budget: new ReplyBudget(storage),
-        maintenance: new MaintenanceRunner(storage, cache),
-        storageCleanup: new StorageCleanup(storage, internalsOf(endpoint).clock, this.#report),
-        leftovers: new ErasureLeftovers(storage, endpoint),
-        records: this.onRecord && new RecordRunner(storage, endpoint, this.onRecord.bind(this)),
-        admitsAll: (given.accept ?? "all") === "all",
-        concurrency,
-      };
+      return { endpoint, webhook: { url, signingKey }, admitsAll: (given.accept ?? "all") === "all", concurrency };
     } catch (thrown) {
       await endpoint.close();
       throw thrown;

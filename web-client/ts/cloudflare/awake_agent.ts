@@ -1,45 +1,69 @@
 /**
  * `AwakeAgent` runs one *opening*, the period from waking to going back to sleep. Each opening uses a new instance.
- * Start at `State` and `#run`.
+ * Start at `#run`.
  *
- * While the agent is open, a `HandlerRunner` handles its messages and timers, and a `RecordRunner` its records. Once
- * the `IdleMonitor` finds no more work, the agent closes the endpoint and tells the `AlarmSchedule` when to reopen it.
+ * While the agent is open, a `MessageServer` handles its messages, and a `JobQueue` each kind of job. Once the
+ * `IdleMonitor` finds no more work, the agent closes the endpoint and tells the `AlarmSchedule` when to reopen it.
  */
+import { MessageServer } from "../agents/server.js";
+import type { MessageHandler } from "../agents/types.js";
+import type { ConversationCache } from "../endpoint/conversation_cache.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { internalsOf } from "../endpoint/internals.js";
+import type { WebhookTarget } from "../endpoint/push/targets.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
-import { sleepOrThrow } from "../time/timer.js";
 import { errorFields, type LogFields } from "../rules/log/line.js";
-import type { UserAddress } from "../rules/types.js";
+import { abortable } from "../rules/util/abort.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { Deferred } from "../rules/util/deferred.js";
-import { whenSettled } from "../rules/util/when_settled.js";
-import type { AgentComponents, AppHandlers } from "./agent_components.js";
-import { HandlerSlots } from "./handler_concurrency_slots.js";
-import { HandlerRunner } from "./handler_runner.js";
-import { IdleMonitor } from "./idle_monitor.js";
-import { findDueJob, type BackgroundJob } from "./maintenance.js";
-import { PendingWebhooks } from "./pending_webhooks.js";
-import { LimitErrorDeduplicator } from "./rules/limit_errors.js";
 import type { AlarmSchedule } from "./alarm_schedule.js";
-import type { Timers } from "./timers.js";
+import { CrashLoopGuard } from "./crash_loop_guard.js";
+import { HandlerSlots } from "./handler_concurrency_slots.js";
+import { IdleMonitor } from "./idle_monitor.js";
+import type { JobContext, JobQueue } from "./jobs/job_queue.js";
+import { type BackgroundJob, findDueJob, MaintenanceRunner } from "./maintenance.js";
+import { PendingWebhooks } from "./pending_webhooks.js";
+import type { RecordQueue } from "./record_queue.js";
+import { ReplyBudget } from "./reply_budget.js";
+import { LimitErrorDeduplicator } from "./rules/limit_errors.js";
+import { StorageCleanup } from "./storage_cleanup.js";
 
-/** The phases of an opening. The agent goes through them in this order, but can skip to `closing` from any of them. */
-type State =
-  /** The endpoint is opening, and calls from the app wait for it. */
-  | { readonly phase: "opening"; readonly handlers?: undefined }
-  /** The agent is handling messages and timers. */
-  | { readonly phase: "open"; readonly handlers: HandlerRunner }
-  /** `giveWay` is waiting for the running handlers and tasks to finish, and no new ones start. */
-  | { readonly phase: "draining"; readonly handlers: HandlerRunner }
-  /** The agent accepts no more work, and is closing or closed. It has no handlers if it never reached `open`. */
-  | { readonly phase: "closing"; readonly handlers: HandlerRunner | undefined };
+/** The delay before a failed message is first retried. The agent usually sleeps in the meantime. */
+const FIRST_RETRY_MS = 60_000;
+
+/** The endpoint that an `AgentObject` has opened, and the options that apply until it closes. */
+export interface OpenedEndpoint {
+  readonly endpoint: Endpoint;
+  readonly webhook: WebhookTarget;
+  /** Whether the agent accepts every invitation, that is, whether its `accept` option is `"all"`. */
+  readonly admitsAll: boolean;
+  readonly concurrency: number;
+}
+
+/** The work that the app's `AgentObject` subclass defines. */
+export interface AppWork {
+  readonly onMessage: MessageHandler;
+  /** The queues of the kinds of job that the class handles, in the order in which they start. */
+  readonly queues: readonly Pick<JobQueue, "dueAt" | "run">[];
+  /** Absent if the class has no `onRecord`. */
+  readonly records: RecordQueue | undefined;
+  readonly onError: (error: unknown, ids?: LogFields) => void;
+}
+
+/** The components that exist while the agent is open. */
+export interface AgentComponents extends OpenedEndpoint, JobContext {
+  readonly cache: ConversationCache;
+  readonly slots: { readonly handlers: HandlerSlots; readonly background: HandlerSlots };
+  readonly server: MessageServer;
+  readonly maintenance: MaintenanceRunner;
+  readonly storageCleanup: StorageCleanup;
+}
 
 /** The abort reason that `giveWay` uses to close the agent. It does not indicate a failure. */
 const GAVE_WAY = /* @__PURE__ */ new Error("the Worker's code was reloaded, or the agent was paused");
 
 /** Reports each limit that the endpoint hits to the app's `onError`, until the endpoint closes. */
-async function reportLimitErrors({ endpoint, admitsAll }: AgentComponents, app: AppHandlers): Promise<void> {
+async function reportLimitErrors({ endpoint, admitsAll }: AgentComponents, app: AppWork): Promise<void> {
   const reports = new LimitErrorDeduplicator(admitsAll);
   for await (const event of endpoint.events()) {
     const error = reports.errorToReport(event, Date.now());
@@ -55,35 +79,35 @@ export class AwakeAgent {
   readonly closed = this.#ending.promise;
   readonly #schedule: AlarmSchedule;
   readonly #storage: ObjectStorage;
-  readonly #timers: Timers;
-  readonly #app: AppHandlers;
+  readonly #app: AppWork;
   readonly #idle: IdleMonitor;
   readonly #webhookFlush = new CoalescingTask(() => this.#flushWebhooks());
-  /** Tracks the calls of `runTask`, which are not limited here. */
-  readonly #tasks = new HandlerSlots(Infinity);
-  /** Cancels the work in progress when the `closing` phase starts. If the agent failed, the error is the reason. */
+  /** Aborts when the agent stops accepting work, with an error, `GAVE_WAY`, or no reason if the agent is idle. */
   readonly #closing = new AbortController();
-  #state: State = { phase: "opening" };
+  readonly #startClosing = (reason?: unknown): void => this.#closing.abort(reason);
+  /** The result of `#opened`, for the code that cannot wait for it. */
+  #components: AgentComponents | undefined;
 
-  constructor(schedule: AlarmSchedule, storage: ObjectStorage, timers: Timers, app: AppHandlers) {
+  constructor(schedule: AlarmSchedule, storage: ObjectStorage, app: AppWork) {
     this.#schedule = schedule;
     this.#storage = storage;
-    this.#timers = timers;
     this.#app = app;
-    this.#idle = new IdleMonitor(() => this.#state.handlers?.hasMessages === true, app.onError);
+    this.#idle = new IdleMonitor(() => this.#components?.server.isBusy === true, app.onError);
   }
 
   /** Opens the agent with `open`, and runs it in the background until it closes. Must be called only once. */
-  start(open: () => Promise<AgentComponents>): void {
+  start(open: () => Promise<OpenedEndpoint>): void {
     const schedule = this.#schedule;
     schedule.recordOpenAttempt();
-    open().then(this.#opening.resolve, this.#opening.reject);
+    open()
+      .then((opened) => (this.#components = this.#createComponents(opened)))
+      .then(this.#opening.resolve, this.#opening.reject);
     this.#run()
       .then(
-        (dueAt) => schedule.recordClose(Math.min(dueAt, this.#appDueAt())),
+        (dueAt) => schedule.recordClose(Math.min(dueAt, this.#jobsDueAt())),
         (error: unknown) => {
           if (error === GAVE_WAY) return schedule.recordClose(Date.now());
-          schedule.recordFailure(this.#appDueAt());
+          schedule.recordFailure(this.#jobsDueAt());
           this.#app.onError(error);
         },
       )
@@ -93,33 +117,17 @@ export class AwakeAgent {
 
   /** Whether the agent has started to close, and so accepts no more work. */
   get isClosing(): boolean {
-    return this.#state.phase === "closing";
+    return this.#closing.signal.aborted;
   }
 
   /**
-   * Closes the agent once the running handlers and tasks have finished, either to pause it or so that another
+   * Closes the agent once the running handlers and actions have finished, either to pause it or so that another
    * instance of the Durable Object can open it.
    */
   giveWay(): void {
-    const { phase, handlers } = this.#state;
-    if (handlers === undefined) return this.#startClosing(GAVE_WAY);
-    if (phase === "open") this.#state = { phase: "draining", handlers };
-    void Promise.all([handlers.drain(), this.#tasks.drain()]).then(() => this.#startClosing(GAVE_WAY));
-  }
-
-  /**
-   * Waits up to `ms` for the current `onMessage` calls for messages from `user`. Resolves with whether they finished in
-   * time.
-   */
-  async waitForMessagesOf(user: UserAddress, ms: number): Promise<boolean> {
-    const over = new AbortController();
-    const ended = Promise.resolve(this.#state.handlers?.waitForMessagesOf(user)).then(() => true);
-    return Promise.race([ended, sleepOrThrow(ms, over.signal).then(() => false)]).finally(() => over.abort());
-  }
-
-  /** Notifies the agent that the app has set a timer, which may now be the earliest. */
-  onTimerSet(): void {
-    this.#state.handlers?.onTimerSet();
+    if (this.#components === undefined) return this.#startClosing(GAVE_WAY);
+    const { handlers, background } = this.#components.slots;
+    void Promise.all([handlers.drain(), background.drain()]).then(() => this.#startClosing(GAVE_WAY));
   }
 
   /** Flushes the stored webhooks to the endpoint in the background. */
@@ -134,21 +142,6 @@ export class AwakeAgent {
       this.#schedule.resetCrashBackoff();
       return result;
     });
-  }
-
-  /**
-   * Runs `task` without a `concurrency` slot, and keeps the agent open until it finishes. The task must end when its
-   * signal aborts, and is skipped if the agent is closing. Never rejects, but reports an error with `ids`.
-   */
-  async runTask(task: (endpoint: Endpoint, closing: AbortSignal) => Promise<void>, ids: LogFields): Promise<void> {
-    const closing = this.#closing.signal;
-    try {
-      await this.#idle.keepOpenDuring(() =>
-        this.#tasks.run(closing, async () => task((await this.#opened).endpoint, closing)),
-      );
-    } catch (error) {
-      if (!closing.aborted) this.#app.onError(error, ids);
-    }
   }
 
   /**
@@ -180,14 +173,13 @@ export class AwakeAgent {
     return findDueJob(isOffline ? [storageCleanup] : [maintenance, storageCleanup]);
   }
 
-  /** Hands over every pending record, and rejects if one fails. */
-  flushRecords(): Promise<void> {
-    return this.withComponents(({ records }) => records?.flush(this.#closing.signal));
-  }
-
-  /** Returns when the app's next timer or record is due. */
-  #appDueAt(): number {
-    return Math.min(this.#timers.dueAt, this.#app.recordsDueAt());
+  #jobsDueAt(): number {
+    try {
+      return Math.min(...this.#app.queues.map(({ dueAt }) => dueAt));
+    } catch {
+      // Expected: the jobs cannot be read, which running them reports.
+      return Infinity;
+    }
   }
 
   async #flushWebhooks(): Promise<void> {
@@ -196,43 +188,27 @@ export class AwakeAgent {
   }
 
   /**
-   * Enters the `closing` phase and cancels the work in progress. `reason` is an error, `GAVE_WAY`, or absent if the
-   * agent is idle. Only the first call has an effect.
-   */
-  readonly #startClosing = (reason?: unknown): void => {
-    this.#state = { phase: "closing", handlers: this.#state.handlers };
-    this.#closing.abort(reason);
-  };
-
-  /**
-   * Serves messages, timers and records until the agent is idle, then closes the endpoint. Returns the time at which
-   * the agent must next wake, unless a webhook arrives first.
+   * Serves messages and jobs until the agent is idle, then closes the endpoint. Returns the time at which the agent
+   * must next wake, unless a webhook arrives first.
    */
   async #run(): Promise<number> {
     const closing = this.#closing.signal;
-    let opened: AgentComponents | undefined;
-    let serving: Promise<void> | undefined;
-    let firing: Promise<void> | undefined;
-    let watching: Promise<void> | undefined;
-    let recording: Promise<void> | undefined;
+    this.#opened.catch(this.#startClosing);
+    // This continues before any call from the app, so that `forget` already hands over the pending records.
+    const opened = await this.#opened;
+    const { endpoint, cache, webhook, server, maintenance, storageCleanup } = opened;
+    const watching = this.#app.records?.watch(opened).catch(this.#startClosing);
+    const serving = server.run();
+    // The server ends by itself only if the endpoint closes. Otherwise the agent is already closing.
+    const onServerEnd = () => this.#startClosing(new Error("the app has closed the agent's endpoint"));
+    const loops = [serving.then(onServerEnd), ...this.#app.queues.map((queue) => queue.run(opened))];
+    const working = Promise.all(loops.map((loop) => loop.catch(this.#startClosing)));
+    void reportLimitErrors(opened, this.#app);
     try {
-      opened = await this.#opened;
-      const { endpoint, cache, webhook, maintenance, storageCleanup, records } = opened;
-      watching = records?.watch().catch(this.#startClosing);
-      recording = records
-        ?.run(closing, (work) => this.#idle.keepOpenDuring(work), this.#app.onError)
-        .catch(this.#startClosing);
       // Subscribe in the background. `waitForQuiet` repeats the call before closing, and reports any failure.
       endpoint
         .enablePush(webhook)
         .catch((error: unknown) => internalsOf(endpoint).log.debug("webhook not registered", errorFields(error)));
-      void reportLimitErrors(opened, this.#app);
-
-      const handlers = this.#createHandlers(opened);
-      if (this.#state.phase === "opening") this.#state = { phase: "open", handlers };
-      serving = handlers.serveMessages();
-      serving.catch(this.#startClosing);
-      firing = handlers.fireTimers().catch(this.#startClosing);
 
       // There must be no `await` between the last check of `isIdle` and closing, or work could arrive in between.
       let isQuiet: boolean;
@@ -241,28 +217,57 @@ export class AwakeAgent {
       closing.throwIfAborted();
       this.#startClosing();
 
-      await serving;
+      await Promise.all([serving, working]);
       return Math.min(await maintenance.dueAt(), storageCleanup.dueAt(), await cache.unloadAll());
     } finally {
       this.#startClosing();
-      if (serving !== undefined) await whenSettled(serving);
-      await firing;
-      await recording;
-      await this.#tasks.drain();
-      await opened?.endpoint.close();
+      await working;
+      await endpoint.close();
       await watching;
     }
   }
 
-  #createHandlers(opened: AgentComponents): HandlerRunner {
-    const agent = {
-      app: this.#app,
-      storage: this.#storage,
-      schedule: this.#schedule,
-      timers: this.#timers,
-      idle: this.#idle,
-      closing: this.#closing.signal,
+  #createComponents(opened: OpenedEndpoint): AgentComponents {
+    const { endpoint, concurrency } = opened;
+    const { onMessage, onError } = this.#app;
+    const closing = this.#closing.signal;
+    const slots = { handlers: new HandlerSlots(concurrency), background: new HandlerSlots(Infinity) };
+    const guard = new CrashLoopGuard(this.#storage);
+    const onSuccess = () => this.#schedule.resetCrashBackoff();
+    const handler: MessageHandler = (message, context) => {
+      const { id, from, signal } = context;
+      const call = () => guard.run(id, () => onMessage(message, context));
+      return slots.handlers.run(signal, () => abortable(call(), signal), from);
     };
-    return new HandlerRunner(agent, opened);
+    const server = new MessageServer(endpoint, handler, {
+      concurrency,
+      signal: closing,
+      firstRetryMs: FIRST_RETRY_MS,
+      isSuspect: (id) => guard.isSuspect(id),
+      replies: new ReplyBudget(this.#storage),
+      onError,
+      onEvent: ({ kind }) => {
+        if (kind !== "acknowledged") return;
+        onSuccess();
+        this.#idle.recordActivity();
+      },
+    });
+    // An endpoint in a Durable Object always has a cache, because it loads conversations on demand.
+    const cache = internalsOf(endpoint).conversationCache as ConversationCache;
+    const maintenance = new MaintenanceRunner(this.#storage, cache);
+    const storageCleanup = new StorageCleanup(this.#storage, internalsOf(endpoint).clock, onError);
+    const keepOpenDuring = (work: () => Promise<void>) => this.#idle.keepOpenDuring(work);
+    return {
+      ...opened,
+      cache,
+      slots,
+      server,
+      maintenance,
+      storageCleanup,
+      closing,
+      keepOpenDuring,
+      onSuccess,
+      onError,
+    };
   }
 }

@@ -3,8 +3,7 @@
  * without a warning, so it is handed over once, under the name that it had. The table is dropped with its last row.
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
-import type { Address } from "../rules/types.js";
-import { hasTable } from "./has_table.js";
+import { hasTable } from "./tables.js";
 
 const TABLE = "conclave.held-records";
 
@@ -18,16 +17,15 @@ export interface HeldExport {
   readonly from: number;
 }
 
-export function readHeldExport(sql: Sql, address: Address): HeldExport | undefined {
+export function readHeldExport(sql: Sql, address: string): HeldExport | undefined {
   if (!hasTable(sql, TABLE)) return undefined;
   const chunks = sql.exec(`SELECT * FROM "${TABLE}" WHERE address = ? ORDER BY offset`, address).toArray() as Chunk[];
   const [first] = chunks;
   return first && { name: first.name, file: new Blob(chunks.map(({ bytes }) => bytes)), from: first.firstPost };
 }
 
-/** Deletes the export of one conversation or, without an `address`, of all. */
-export function deleteHeldExports(sql: Sql, address?: Address): void {
+export function deleteHeldExport(sql: Sql, address: string): void {
   if (!hasTable(sql, TABLE)) return;
-  sql.exec(`DELETE FROM "${TABLE}" WHERE address = coalesce(?, address)`, address ?? null);
+  sql.exec(`DELETE FROM "${TABLE}" WHERE address = ?`, address);
   if (sql.exec(`SELECT 1 FROM "${TABLE}" LIMIT 1`).toArray().length === 0) sql.exec(`DROP TABLE "${TABLE}"`);
 }

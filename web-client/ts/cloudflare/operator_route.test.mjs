@@ -13,11 +13,11 @@ const HEALTH = { path: "health", method: "GET", body: null };
 /** A fake Durable Object namespace whose objects echo each call they receive. */
 const ECHOES = {
   getByName: (name) => ({
-    conclaveErase: async (erasure) => ({ status: 200, body: { name, erasure } }),
-    conclavePurge: async (purge) => ({ status: 200, body: { name, purge } }),
-    conclaveReadOrders: async (after) => ({ status: 200, body: { after } }),
-    conclaveRestoreOrders: async (rows) => ({ status: 200, body: { bytes: rows[0].receipt.byteLength } }),
-    conclaveHealth: async () => ({ status: 200, body: { name } }),
+    async conclaveOperate({ erasure, purge, after, rows }) {
+      const isOrders = after !== undefined || rows !== undefined;
+      const body = isOrders ? { after, bytes: rows?.[0].receipt.byteLength } : { name, erasure, purge };
+      return { status: 200, body };
+    },
   }),
 };
 
@@ -142,7 +142,10 @@ test("a page of orders is requested by an id, and a restored page may have the l
 test("an internal error is logged and returns a retryable 503 that does not leak its message", async (t) => {
   const logged = t.mock.method(console, "error", () => undefined);
   const fail = () => Promise.reject(new Error("the app's own words"));
-  for (const options of [{ authenticateOperator: fail }, { agents: { getByName: () => ({ conclaveErase: fail }) } }]) {
+  for (const options of [
+    { authenticateOperator: fail },
+    { agents: { getByName: () => ({ conclaveOperate: fail }) } },
+  ]) {
     const { message, ...answer } = await call(options);
     assert.deepEqual(answer, { status: 503, code: "unavailable", retryable: true });
     assert.doesNotMatch(message, /own words/);

@@ -1,7 +1,7 @@
 /**
  * The route in the app's Worker through which `conclave operate` checks an agent's health, erases a user from it, and
- * backs up its orders. It is needed because the backend cannot access an agent's Durable Object. `health.ts`,
- * `erasure.ts`, `erasure_leftovers.ts` and `approvals/order_store.ts` do the actual work.
+ * backs up its orders. It is needed because the backend cannot access an agent's Durable Object.
+ * `operator_calls.ts` does the actual work.
  *
  * The route must not be usable from a browser, which would attach the visitor's cookies automatically.
  */
@@ -42,14 +42,13 @@ export interface RouteOperatorOptions {
   readonly authenticateOperator: (request: Request) => Caller | Promise<Caller>;
 }
 
-/** The methods of an `AgentObject` that this route calls. */
-interface AgentStub {
-  conclaveErase(erasure: EraseRequest): Promise<JsonResponse>;
-  conclaveHealth(): Promise<JsonResponse>;
-  conclavePurge(purge: PurgeRequest): Promise<JsonResponse>;
-  conclaveReadOrders(after: string): Promise<JsonResponse>;
-  conclaveRestoreOrders(rows: readonly OrderRow[]): Promise<JsonResponse>;
-}
+/** A parsed call, which the route passes to the agent's `conclaveOperate` method. */
+export type OperatorCall =
+  | { readonly name: "health" }
+  | { readonly name: "erase"; readonly erasure: EraseRequest }
+  | { readonly name: "purge"; readonly purge: PurgeRequest }
+  | { readonly name: "read-orders"; readonly after: string }
+  | { readonly name: "restore-orders"; readonly rows: readonly OrderRow[] };
 
 /**
  * Handles the requests with which `conclave operate` checks an {@link AgentObject}, erases a user from it, and backs up
@@ -98,8 +97,10 @@ async function handleOperatorCall(
   if (typeof caller?.agent !== "string")
     return errorResponse(401, "unauthenticated", "send the operator's token as `Authorization: Bearer TOKEN`");
   try {
-    const agent = agents.getByName(caller.agent) as AgentStub;
-    return await forwardCall(call, request, agent);
+    const parsed = await readCall(call, request);
+    if ("status" in parsed) return parsed;
+    const agent = agents.getByName(caller.agent) as { conclaveOperate(call: OperatorCall): Promise<JsonResponse> };
+    return await agent.conclaveOperate(parsed);
   } catch (thrown) {
     // An exception here usually means that the Durable Object was reset. It is safe to log, because only authenticated
     // callers get this far, so strangers cannot exhaust the log's rate limit.
@@ -107,43 +108,26 @@ async function handleOperatorCall(
   }
 }
 
-async function forwardCall(call: string, request: Request, agent: AgentStub): Promise<JsonResponse> {
-  switch (call) {
-    case "health":
-      if (request.method !== "GET") return errorResponse(405, "unimplemented", "this call requires GET");
-      return agent.conclaveHealth();
-    case "purge":
-      return handlePost(request, parsePurgeRequest, (purge) => agent.conclavePurge(purge));
-    case "read-orders":
-      return handlePost(request, parseReadRequest, (after) => agent.conclaveReadOrders(after));
-    case "restore-orders":
-      return handlePost(request, parseRestoreRequest, (rows) => agent.conclaveRestoreOrders(rows), RESTORE_BYTES_MAX);
-    default:
-      return handlePost(request, parseEraseRequest, (erasure) => agent.conclaveErase(erasure));
-  }
-}
-
-/** Checks a call that has a JSON body, and passes the parsed body to `forward`. */
-async function handlePost<Body>(
-  { method, url, headers, body }: Request,
-  parse: (json: ArrayBuffer) => Body,
-  forward: (parsed: Body) => Promise<JsonResponse>,
-  bytesMax = BODY_BYTES_MAX,
-): Promise<JsonResponse> {
+/** Checks and parses a call's request, or returns the response that rejects it. */
+async function readCall(name: string, { method, url, headers, body }: Request): Promise<OperatorCall | JsonResponse> {
+  if (name === "health")
+    return method === "GET" ? { name } : errorResponse(405, "unimplemented", "this call requires GET");
   if (method !== "POST") return errorResponse(405, "unimplemented", "this call requires POST");
   if (new URL(url).search !== "") return errorResponse(400, "invalid-options", "this call takes no query parameters");
   if (!/^application\/json\s*(;\s*charset="?utf-8"?)?$/i.test(headers.get("content-type") ?? ""))
     return errorResponse(400, "invalid-options", "send `Content-Type: application/json`");
-  const json = await readBody(body, bytesMax);
+  const bytesMax = name === "restore-orders" ? RESTORE_BYTES_MAX : BODY_BYTES_MAX;
+  const json = await (await readBody(body, bytesMax))?.arrayBuffer();
   if (json === undefined) return errorResponse(413, "too-large", `the body exceeds ${bytesMax} bytes`);
-  let parsed: Body;
   try {
-    parsed = parse(await json.arrayBuffer());
+    if (name === "purge") return { name, purge: parsePurgeRequest(json) };
+    if (name === "read-orders") return { name, after: parseReadRequest(json) };
+    if (name === "restore-orders") return { name, rows: parseRestoreRequest(json) };
+    return { name: "erase", erasure: parseEraseRequest(json) };
   } catch (thrown) {
     if (thrown instanceof ConclaveError) return failureResponse(thrown, 400);
     throw thrown;
   }
-  return forward(parsed);
 }
 
 const errorResponse = (status: number, code: ErrorCode, message: string): JsonResponse =>

@@ -1,15 +1,13 @@
 /** Makes one attempt to hand a conversation's next record to the app. Start at `handOverRecord`. */
 import { unavailableError } from "../rules/errors.js";
 import { isDevice } from "../rules/users/principal.js";
-import { abortable } from "../rules/util/abort.js";
-import { withDeadline } from "../time/timer.js";
 import type { HeldExport } from "./held_exports.js";
 import { citedFiles, downloadBatch, listMissingFiles } from "./record_downloads.js";
 import { describeVolume, exportVolume, type RecordSource, type RecordWithoutFiles } from "./record_export.js";
-import type { RecordRow } from "./record_queue.js";
 import type { ConversationRecord, RecordContext } from "./record_types.js";
 import { admitFiles } from "./rules/record_files.js";
 import { NOTHING_RECORDED, type RecordProgress } from "./rules/records.js";
+import { withTimeout } from "./with_timeout.js";
 
 const CALL_MS_MAX = 60_000;
 /** How long downloads can delay a record with new posts, and how long they can take otherwise. */
@@ -27,12 +25,13 @@ export interface Handover {
 }
 
 /**
- * Calls `handle` if the conversation has a new post, or a pending file has been downloaded or given up. `held` takes
- * the place of a new export.
+ * Calls `handle` if the conversation has a new post, or a pending file has been downloaded or given up. `attempts`
+ * includes this one, and `held` takes the place of a new export.
  */
 export async function handOverRecord(
   source: RecordSource,
-  row: RecordRow,
+  before: RecordProgress,
+  attempts: number,
   held: HeldExport | undefined,
   handle: RecordHandler,
 ): Promise<Handover> {
@@ -40,7 +39,6 @@ export async function handOverRecord(
   const { total } = await endpoint.history(address, { last: 1, signal });
   // The app has forgotten the conversation, which can never be resumed.
   if (total === 0) return { total, progress: NOTHING_RECORDED };
-  const before = row.progress;
 
   // Without a new post, a download that fails again is not worth an export.
   const retried = total > before.posts ? undefined : await downloadBatch(source, before.files, DOWNLOAD_MS_MAX.alone);
@@ -50,7 +48,7 @@ export async function handOverRecord(
   const volume = held ?? (await exportVolume(source, before, total));
   const { described, waiting } = await describeVolume(source, volume, before);
   if (held === undefined) requireCheckpoints(described, total);
-  if (held === undefined && row.attempts < NAMING_ATTEMPTS) requireUserNames(described);
+  if (held === undefined && attempts <= NAMING_ATTEMPTS) requireUserNames(described);
   // The export can have new posts even after a retry, because they can be certified while it downloads.
   const tracked = admitFiles(retried?.tracked ?? before.files, citedFiles(described));
   const downloads = retried ? { ...retried, tracked } : await downloadBatch(source, tracked, DOWNLOAD_MS_MAX.withPosts);
@@ -60,10 +58,7 @@ export async function handOverRecord(
     files: downloads.files,
     missingFiles: listMissingFiles(described, downloads),
   };
-  const timeoutError = () => new Error(`\`onRecord\` took longer than ${CALL_MS_MAX / 1000} s`);
-  await withDeadline({ ms: CALL_MS_MAX, late: timeoutError }, signal, async (calling) =>
-    abortable(Promise.resolve(handle(record, { endpoint, signal: calling })), calling),
-  );
+  await withTimeout("`onRecord`", CALL_MS_MAX, signal, (calling) => handle(record, { endpoint, signal: calling }));
   const { from, file } = volume;
   const posts = from + described.posts.length;
   return { total, progress: { posts, volumeStart: from, volumeBytes: file.size, files: downloads.tracked, waiting } };

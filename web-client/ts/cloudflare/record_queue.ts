@@ -1,120 +1,214 @@
 /**
- * Stores which conversations need a record, and what the app has received of each. This is separate from `Timers`,
- * which are limited in number and can be dropped, whereas any number of conversations can be waiting and none may be
- * lost. The table exists only in an object whose class has had an `onRecord`.
+ * Hands over an agent's records, one at a time. Each conversation has a job, which also stores what the app has
+ * received of it. Any number can be waiting, and none is ever dropped.
+ *
+ * `watch` schedules a conversation's job when one of its posts is certified. A reset can lose that event, so the jobs
+ * are also *reconciled* with the agent's list of conversations, unless the previous opening closed normally and the
+ * last reconciliation was less than a day ago.
  */
+import type { Endpoint } from "../endpoint/endpoint.js";
+import { forget } from "../endpoint/forget.js";
+import { internalsOf } from "../endpoint/internals.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
-import type { Address } from "../rules/types.js";
-import { hasTable } from "./has_table.js";
-import { deleteHeldExports } from "./held_exports.js";
-import { dueAfterPost, FAILING_ATTEMPTS, NOTHING_RECORDED, type RecordProgress } from "./rules/records.js";
+import { checkAgentAddress } from "../rules/addresses.js";
+import { hasCode, unavailableError } from "../rules/errors.js";
+import type { Address, AgentAddress } from "../rules/types.js";
+import { Semaphore } from "../rules/util/semaphore.js";
+import { DAY_MS } from "../rules/util/time.js";
+import { deleteHeldExport, readHeldExport } from "./held_exports.js";
+import { type JobContext, JobQueue } from "./jobs/job_queue.js";
+import { IS_PENDING, type Job } from "./jobs/job_table.js";
+import { handOverRecord, type RecordHandler } from "./record_attempt.js";
+import type { ConversationRecord } from "./record_types.js";
+import { filesDueAt } from "./rules/record_files.js";
+import { dueAfterPost, NOTHING_RECORDED, recordGapMs, type RecordProgress, retryDelayMs } from "./rules/records.js";
 
-const TABLE = "conclave.records";
-const SCHEMA = [
-  `TABLE IF NOT EXISTS "${TABLE}" (address TEXT PRIMARY KEY, dueAt REAL, notBefore REAL NOT NULL,
-     attempts INTEGER NOT NULL, isBehind INTEGER NOT NULL, progress TEXT NOT NULL) WITHOUT ROWID`,
-  `INDEX IF NOT EXISTS "${TABLE}.due" ON "${TABLE}" (dueAt) WHERE dueAt IS NOT NULL`,
-];
+/** A record is failing after about five minutes. */
+const LIMITS = { concurrency: 1, jobsMax: Infinity, yieldsAfter: 1, failingAfter: 6 };
 
-export interface RecordRow {
-  readonly address: Address;
-  /** When the next attempt is due, or `Infinity` if the app has received everything. */
-  readonly dueAt: number;
-  /** The earliest time to which a post can bring `dueAt` forward. */
+/** The `kv` key of the time of the last reconciliation. It is absent while the agent is open, and after a reset. */
+const RECONCILED_KEY = "conclave.records-reconciled";
+
+/** How many times the pending records are handed over in one go, because more posts can be certified meanwhile. */
+export const FLUSH_ROUNDS_MAX = 3;
+
+const unrecordedError = () => unavailableError("the conversation's latest posts have no record yet");
+
+interface RecordState {
+  /** The earliest time to which a post can bring the job forward. */
   readonly notBefore: number;
-  /** The number of attempts started since the last one that succeeded. */
-  readonly attempts: number;
   /** Whether the conversation has a post that the app has not received. */
   readonly isBehind: boolean;
   readonly progress: RecordProgress;
 }
 
-type StoredRow = Omit<RecordRow, "dueAt" | "progress"> & { readonly dueAt: number | null; readonly progress: string };
+const NO_POSTS: RecordState = { notBefore: 0, isBehind: false, progress: NOTHING_RECORDED };
 
-export class RecordQueue {
-  readonly #sql: ObjectStorage["sql"];
+export class RecordQueue extends JobQueue<RecordState> {
+  readonly #storage: ObjectStorage;
+  readonly #handle: RecordHandler;
+  readonly #turn = new Semaphore(1);
+  /** The conversations that have had a post since their running attempt started. */
+  readonly #overtaken = new Set<string>();
 
-  constructor({ sql }: ObjectStorage) {
-    this.#sql = sql;
+  constructor(storage: ObjectStorage, handle: RecordHandler) {
+    super(storage, "record", LIMITS);
+    this.#storage = storage;
+    this.#handle = handle;
   }
 
-  /** When the earliest record is due, in milliseconds since the epoch, or `Infinity` if there is none. */
-  get dueAt(): number {
-    const statement = `SELECT dueAt FROM "${TABLE}" WHERE dueAt IS NOT NULL ORDER BY dueAt LIMIT 1`;
-    return this.#query<{ dueAt: number }>(statement)[0]?.dueAt ?? Infinity;
+  /** Whether a closed agent may have a post that the app has not received. */
+  get mayBeBehind(): boolean {
+    const isBehind = this.table.names(`${IS_PENDING} AND state ->> '$.isBehind' LIMIT 1`).length > 0;
+    return isBehind || this.#storage.kv.get(RECONCILED_KEY) === undefined;
   }
 
-  /** Whether any conversation has a post that the app has not received. */
-  get isBehind(): boolean {
-    return this.#addresses("dueAt IS NOT NULL AND isBehind LIMIT 1").length > 0;
+  /** Schedules a record for each certified post, until the endpoint closes. */
+  async watch(context: JobContext): Promise<void> {
+    const { endpoint, keepOpenDuring } = context;
+    const { kv } = this.#storage;
+    internalsOf(endpoint).beforeForget = (agent) => this.#flushBeforeForget(agent, context);
+    let reconciledAt = kv.get<number>(RECONCILED_KEY) ?? 0;
+    kv.delete(RECONCILED_KEY);
+    const reconcileIfDue = async (): Promise<void> => {
+      if (Date.now() < reconciledAt + DAY_MS) return;
+      reconciledAt = Date.now();
+      await keepOpenDuring(() => this.#reconcile(context));
+    };
+    const events = endpoint.events();
+    await reconcileIfDue();
+    for await (const event of events) {
+      if (event.kind === "post" && event.stage === "certified") this.#onPost(event.address);
+      if (event.kind === "missed") reconciledAt = 0;
+      await reconcileIfDue();
+    }
+    kv.put(RECONCILED_KEY, reconciledAt);
   }
 
-  /** The number of conversations whose record keeps failing. */
-  get failingCount(): number {
-    return this.#addresses("dueAt IS NOT NULL AND attempts >= ?", FAILING_ATTEMPTS).length;
+  /** Hands over every pending record now, and tries each file at least once. Rejects at the first failure. */
+  async flush(context: JobContext): Promise<void> {
+    await this.#reconcile(context);
+    for (const address of this.table.names(IS_PENDING)) await this.#flushOne(address, context);
   }
 
-  /** Returns the conversation to serve next, if any is due. Those that have failed least often come first. */
-  nextDue(now: number): Address | undefined {
-    return this.#addresses("dueAt <= ? ORDER BY attempts, dueAt LIMIT 1", now)[0];
+  /** Deletes every job, because a successor has other conversations. Returns how many were pending. */
+  clear(): number {
+    const pending = this.table.names(IS_PENDING);
+    for (const address of this.table.names("TRUE")) this.#delete(address);
+    return pending.length;
   }
 
-  /** Returns the conversations that have a record pending, whenever it is due. */
-  pending(): Address[] {
-    return this.#addresses("dueAt IS NOT NULL");
+  /** Deletes the jobs of the conversations that the agent has forgotten, such as those of an erased user. */
+  async prune(endpoint: Endpoint): Promise<void> {
+    if (this.table.names("TRUE LIMIT 1").length > 0) await this.#pruneAndFindBehind(endpoint);
   }
 
-  /** Returns the number of posts that the app has received of each conversation. */
-  recordedCounts(): Map<Address, number> {
-    const statement = `SELECT address, json_extract(progress, '$.posts') AS posts FROM "${TABLE}"`;
-    return new Map(this.#query<{ address: Address; posts: number }>(statement).map((row) => [row.address, row.posts]));
+  /** Resolves once no attempt is running for a conversation that has been pruned. */
+  async waitForPruned(): Promise<void> {
+    for (const [address, attempt] of this.running) if (this.table.get(address) === undefined) await attempt;
   }
 
-  read(address: Address): RecordRow | undefined {
-    const [row] = this.#query<StoredRow>(`SELECT * FROM "${TABLE}" WHERE address = ?`, address);
-    if (row === undefined) return undefined;
-    const progress = JSON.parse(row.progress) as RecordProgress;
-    return { ...row, dueAt: row.dueAt ?? Infinity, isBehind: Boolean(row.isBehind), progress };
+  protected slots(): Semaphore {
+    return this.#turn;
   }
 
-  /** Schedules a record for a conversation that has a new post. */
-  onPost(address: Address, now: number): void {
-    const stored = this.read(address);
-    const row = stored ?? { address, dueAt: Infinity, notBefore: 0, attempts: 0, progress: NOTHING_RECORDED };
-    const dueAt = dueAfterPost(row, now);
-    if (stored === undefined) for (const definition of SCHEMA) this.#sql.exec(`CREATE ${definition}`);
-    if (dueAt !== row.dueAt || !stored?.isBehind) this.#write({ ...row, dueAt, isBehind: true });
+  protected postponed(job: Job<RecordState>, now: number): Job<RecordState> {
+    const state = { ...job.state, notBefore: now + recordGapMs(job.state.progress) };
+    return { ...job, dueAt: now + retryDelayMs(job.attempts), state };
   }
 
-  /** Changes a conversation's row, unless it has been deleted in the meantime. */
-  update(address: Address, change: Partial<RecordRow>): void {
-    const row = this.read(address);
-    if (row !== undefined) this.#write({ ...row, ...change });
+  /** Resolves with whether the record left out posts or untried files that existed when the attempt started. */
+  protected async perform(job: Job<RecordState>, { endpoint, closing }: JobContext): Promise<boolean> {
+    const address = job.name as Address;
+    const handle: RecordHandler = (record, context) =>
+      this.#handle(record, { ...context, endpoint: this.#endpointDuring(record, endpoint) });
+    this.#overtaken.delete(address);
+    const source = { endpoint, address, signal: closing };
+    const held = readHeldExport(this.#storage.sql, address);
+    const { progress, total } = await handOverRecord(source, job.state.progress, job.attempts, held, handle);
+    const notBefore = Date.now() + recordGapMs(progress);
+    const isBehind = this.#overtaken.delete(address) || progress.posts < total;
+    const dueAt = Math.max(isBehind ? 0 : filesDueAt(progress.files), notBefore);
+    deleteHeldExport(this.#storage.sql, address);
+    if (this.current(job))
+      this.table.put({ name: address, dueAt, attempts: 0, state: { notBefore, isBehind, progress } });
+    return progress.posts < total || filesDueAt(progress.files) === 0;
   }
 
-  delete(address: Address): void {
-    deleteHeldExports(this.#sql, address);
-    this.#query(`DELETE FROM "${TABLE}" WHERE address = ?`, address);
+  async #flushOne(address: string, context: JobContext): Promise<void> {
+    const attemptIfPending = async (): Promise<boolean> => {
+      const job = this.table.get(address);
+      return (
+        job !== undefined && job.dueAt < Infinity && this.attempt(job, (started) => this.perform(started, context))
+      );
+    };
+    while (await this.#turn.run(context.closing, attemptIfPending));
   }
 
-  /** Deletes every row. A successor agent has other conversations under the same addresses. */
-  clear(): void {
-    deleteHeldExports(this.#sql);
-    this.#query(`DELETE FROM "${TABLE}"`);
+  /** Hands over all that is pending of one conversation, including the posts that are certified meanwhile. */
+  async #flushBeforeForget(agent: AgentAddress, context: JobContext): Promise<void> {
+    for (let round = 0; round < FLUSH_ROUNDS_MAX; round += 1) {
+      if (await this.#hasPostsBeyond(context.endpoint, agent)) this.#onPost(agent);
+      await this.#flushOne(agent, context);
+      if (!(await this.#hasPostsBeyond(context.endpoint, agent))) return;
+    }
+    throw unrecordedError();
   }
 
-  #addresses(condition: string, ...values: unknown[]): Address[] {
-    const rows = this.#query<{ address: Address }>(`SELECT address FROM "${TABLE}" WHERE ${condition}`, ...values);
-    return rows.map(({ address }) => address);
+  /**
+   * Returns the endpoint for a call of `onRecord`. Its `forget` cannot wait for another call, because calls run one at
+   * a time. It fails instead, and the retry of `record` has the later posts.
+   */
+  #endpointDuring({ address, posts }: ConversationRecord, endpoint: Endpoint): Endpoint {
+    const forgetNow = async (agent: AgentAddress): Promise<void> => {
+      const recorded = agent === address ? (posts.at(-1)?.position ?? 0) + 1 : undefined;
+      if (await this.#hasPostsBeyond(endpoint, agent, recorded)) throw unrecordedError();
+      await forget(internalsOf(endpoint), agent);
+    };
+    return Object.create(endpoint, { forget: { value: forgetNow } }) as Endpoint;
   }
 
-  #write({ address, dueAt, notBefore, attempts, isBehind, progress }: RecordRow): void {
-    const values = [address, dueAt < Infinity ? dueAt : null, notBefore, attempts, Number(isBehind)];
-    this.#sql.exec(`INSERT OR REPLACE INTO "${TABLE}" VALUES (?, ?, ?, ?, ?, ?)`, ...values, JSON.stringify(progress));
+  /** Returns whether a conversation has more posts than `recorded`, or by default than the app has received. */
+  async #hasPostsBeyond(endpoint: Endpoint, agent: AgentAddress, recorded?: number): Promise<boolean> {
+    checkAgentAddress(agent);
+    const { total } = await endpoint.history(agent, { last: 1 }).catch((error: unknown) => {
+      // A damaged conversation cannot be exported, and forgetting it is the way to get rid of it.
+      if (!hasCode(error, "corrupt")) throw error;
+      this.#delete(agent);
+      return { total: 0 };
+    });
+    return total > (recorded ?? this.table.get(agent)?.state.progress.posts ?? 0);
   }
 
-  /** Runs a statement if the table exists. */
-  #query<Row>(statement: string, ...values: unknown[]): Row[] {
-    return hasTable(this.#sql, TABLE) ? (this.#sql.exec(statement, ...values).toArray() as Row[]) : [];
+  #onPost(name: Address): void {
+    if (this.running.has(name)) this.#overtaken.add(name);
+    const job = this.table.get(name) ?? { name, dueAt: Infinity, attempts: 0, state: NO_POSTS };
+    const dueAt = dueAfterPost({ dueAt: job.dueAt, notBefore: job.state.notBefore }, Date.now());
+    if (dueAt < job.dueAt || !job.state.isBehind)
+      this.schedule({ ...job, dueAt, state: { ...job.state, isBehind: true } });
+  }
+
+  #reconcile({ endpoint, closing }: JobContext): Promise<void> {
+    return this.#turn.run(closing, async () => {
+      // A failing record keeps its backoff, so that one that resets the object cannot do so in a tight loop.
+      for (const address of await this.#pruneAndFindBehind(endpoint))
+        if (!this.table.get(address)?.attempts) this.#onPost(address);
+    });
+  }
+
+  /** Deletes the jobs of forgotten conversations, and returns the conversations that have unrecorded posts. */
+  async #pruneAndFindBehind(endpoint: Endpoint): Promise<Address[]> {
+    const rows = this.table.select<{ name: string; n: number }>("name, state ->> '$.progress.posts' AS n", "TRUE");
+    const recorded = new Map(rows.map(({ name, n }) => [name, n]));
+    const conversations = await endpoint.conversations();
+    const behind = conversations.filter(({ address, posts }) => posts !== (recorded.get(address) ?? 0));
+    for (const { address } of conversations) recorded.delete(address);
+    for (const address of recorded.keys()) this.#delete(address);
+    return behind.map(({ address }) => address);
+  }
+
+  #delete(address: string): void {
+    deleteHeldExport(this.#storage.sql, address);
+    this.table.delete(address);
   }
 }

@@ -9,8 +9,9 @@ import { canonicalAddress, checkAddress } from "../rules/addresses.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { PostEvent } from "../rules/events.js";
 import type { Address } from "../rules/types.js";
-import { abortable } from "../rules/util/abort.js";
 import { withDeadline } from "../time/timer.js";
+import type { JobContext } from "./jobs/job_queue.js";
+import { withTimeout } from "./with_timeout.js";
 
 /**
  * The timeout for `onTimer`. The call holds a handler slot while it runs, so with the default `concurrency` it blocks
@@ -37,18 +38,11 @@ export interface TimerContext {
   readonly signal: AbortSignal;
 }
 
-/** Calls `handle` with a `TimerContext`. Rejects on timeout, even if `handle` ignores its signal. */
-export function runTimerHandler(
-  endpoint: Endpoint,
-  closing: AbortSignal,
-  handle: (context: TimerContext) => Promise<void>,
-): Promise<void> {
-  const timeoutError = () => new Error(`\`onTimer\` took longer than ${CALL_MS_MAX / 1000} s`);
-  return withDeadline({ ms: CALL_MS_MAX, late: timeoutError }, closing, (signal) =>
-    abortable(
-      handle({ endpoint, signal, catchUp: (address) => catchUpConversation(endpoint, address, signal) }),
-      signal,
-    ),
+export type TimerHandler = (name: string, context: TimerContext) => void | Promise<void>;
+
+export function callTimerHandler(handle: TimerHandler, name: string, { endpoint, closing }: JobContext): Promise<void> {
+  return withTimeout("`onTimer`", CALL_MS_MAX, closing, (signal) =>
+    handle(name, { endpoint, signal, catchUp: (address) => catchUpConversation(endpoint, address, signal) }),
   );
 }
 

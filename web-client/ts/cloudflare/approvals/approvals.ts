@@ -1,9 +1,9 @@
 /**
  * `Approvals` is the public class with which an agent asks for approval. This file handles the conversation up to the
- * user's "Yes", and `OrderRunner` takes over from there.
+ * user's "Yes", and `OrderQueue` takes over from there.
  */
 import type { Reply } from "../../agents/reply.js";
-import type { OrderPage } from "../../agents/rules/order.js";
+import type { Order, OrderPage } from "../../agents/rules/order.js";
 import {
   type Proposal,
   PROPOSAL_LIMITS,
@@ -21,12 +21,12 @@ import type { AgentObject } from "../agent_object.js";
 import { type AgentLink, agentLinks } from "./agent_link.js";
 import { isExpired, OpenProposals } from "./open_proposals.js";
 import type { ApprovalParts } from "./order_attempt.js";
-import { isOrderTimer, OrderRunner } from "./order_runner.js";
+import { postNotice } from "./order_posting.js";
+import { OrderQueue } from "./order_queue.js";
 import { OrderStore } from "./order_store.js";
 import { type Action, checkActions, descriptionOf, resolveAction, toStoredProposal } from "./rules/actions.js";
 import { explainNotOpen, findRefusal } from "./rules/answers.js";
 import { invalidTermsReply, proposalPost } from "./rules/posts.js";
-import { encodePage, endIfUnfinished } from "./rules/order_backup.js";
 import { type ApprovalWording, checkWording } from "./rules/wording.js";
 
 /** The number of connections that Cloudflare lets an object open at once. It would queue a seventh action's `fetch`. */
@@ -81,7 +81,7 @@ const checkNames = /* @__PURE__ */ createOptionCheck<ApprovalsOptions>({
 export class Approvals {
   readonly #agent: AgentLink;
   readonly #parts: ApprovalParts;
-  readonly #runner: OrderRunner;
+  readonly #queue: OrderQueue;
 
   /** @throws `invalid-options` for an invalid option, or if `agent` already has an instance. */
   constructor(agent: AgentObject, options: ApprovalsOptions) {
@@ -93,22 +93,13 @@ export class Approvals {
     checkWording(wording);
     if (!Number.isSafeInteger(concurrency) || concurrency < 1)
       throw invalidOptionsError(`\`concurrency\` must be a positive integer, got ${String(concurrency)}`);
+    if (link.approvals !== undefined) throw invalidOptionsError("an agent can have only one `Approvals`");
 
-    const store = new OrderStore(link.storage);
-    const proposals = new OpenProposals(link.storage);
+    const { storage } = link;
     this.#agent = link;
-    this.#parts = { actions, wording, store, proposals };
-    this.#runner = new OrderRunner(link, this.#parts, concurrency);
-    link.attach({
-      ownsTimer: isOrderTimer,
-      onTimer: (name, context) => this.#runner.onTimer(name, context),
-      erase(user) {
-        proposals.erase(user);
-        return store.erase(user);
-      },
-      readOrders: (after) => encodePage(store.readRows(after)),
-      restoreOrders: (rows) => store.addMissingRows(rows.map((row) => endIfUnfinished(row, wording.restored))),
-    });
+    this.#parts = { actions, wording, store: new OrderStore(storage), proposals: new OpenProposals(storage) };
+    this.#queue = new OrderQueue(storage, this.#parts, concurrency);
+    link.approvals = { ...this.#parts, queue: this.#queue };
   }
 
   /**
@@ -217,7 +208,7 @@ export class Approvals {
     // The user may have been erased in the meantime.
     if (proposals.get(user, address) === undefined) return wording.closed;
 
-    // There is no `await` from here until the order's timer is set, so these writes are committed atomically.
+    // There is no `await` from here until the order is placed, so these writes are committed atomically.
     proposals.close(user, address);
     const refusal = findRefusal({
       isDirect: answer.kind === "direct",
@@ -228,7 +219,7 @@ export class Approvals {
       pending: store.countPending(user),
     });
     if (refusal !== undefined) return wording[refusal];
-    const isPlaced = await this.#runner.place({
+    const order: Order = {
       id: hash,
       user,
       conversation: address,
@@ -239,8 +230,16 @@ export class Approvals {
       approvedAt: Date.now(),
       status: "approved",
       reason: "",
-    });
-    return isPlaced ? undefined : wording.busy;
+    };
+    const report = (error: unknown): void => this.#agent.onError(error, { order: hash });
+    try {
+      this.#queue.place(order);
+    } catch (error) {
+      report(error);
+      return wording.busy;
+    }
+    if (this.#queue.isFull) await postNotice(order, "waiting", { ...this.#parts, endpoint, signal }).catch(report);
+    return undefined;
   }
 }
 

@@ -3,35 +3,13 @@
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { DatabaseSync } from "node:sqlite";
 import { test } from "node:test";
+import { objectStorage } from "../../../../tests/support/job_harness.mjs";
 import { OrderStore } from "./order_store.ts";
 import { encodePage, endIfUnfinished, parseRestoreRequest } from "./rules/order_backup.ts";
 
 const ANN = "user:ann";
 const BEN = "user:ben";
-
-/** Returns the storage of a new Durable Object, which passes blobs as `ArrayBuffer`s. */
-function objectStorage() {
-  const database = new DatabaseSync(":memory:");
-  const values = new Map();
-  const toSql = (value) => (value instanceof ArrayBuffer ? new Uint8Array(value) : value);
-  const fromSql = ([name, value]) => [name, value instanceof Uint8Array ? value.slice().buffer : value];
-  const exec = (statement, ...bound) => {
-    const rows = database.prepare(statement).all(...bound.map(toSql));
-    return { toArray: () => rows.map((row) => Object.fromEntries(Object.entries(row).map(fromSql))) };
-  };
-  const kv = {
-    get: (key) => values.get(key),
-    put: (key, value) => values.set(key, value),
-    delete: (key) => values.delete(key),
-    list: ({ prefix }) => [...values].filter(([key]) => key.startsWith(prefix)),
-  };
-  const tables = () => exec("SELECT name FROM sqlite_master WHERE type = 'table'").toArray();
-  const rowsOf = ({ name }) => [name, exec(`SELECT * FROM "${name}"`).toArray()];
-  const dump = () => ({ values: Object.fromEntries(values), tables: Object.fromEntries(tables().map(rowsOf)) });
-  return { sql: { exec }, kv, transactionSync: (work) => work(), dump };
-}
 
 const bytes = (count) => new Uint8Array(randomBytes(count)).buffer;
 
@@ -87,15 +65,14 @@ test("the starter's table from 0.8.0 opens whole, and a running order stays runn
   assert.deepEqual(new OrderStore(storage).readRows(""), rows);
 });
 
-test("after a rollback, the starter's own code finishes and erases the same orders", () => {
+test("the starter's table, which 0.9.0 kept using, is renamed with its orders", () => {
   const storage = objectStorage();
-  addStarterRow(storage, order("a", { user: BEN, receipt: bytes(9) }));
-  new OrderStore(storage).add(order("b", { status: "approved" }));
-  addStarterRow(storage, order("c", { receipt: bytes(9) }));
-  storage.sql.exec("UPDATE orders SET status = 'done' WHERE id = 'b'");
-  storage.sql.exec("DELETE FROM orders WHERE user = ?", BEN);
-  const store = new OrderStore(storage);
-  assert.deepEqual([listAll(store, ANN), store.countPending(ANN), listAll(store, BEN)], [["c", "b"], 0, []]);
+  addStarterRow(storage, order("a", { receipt: bytes(9) }));
+  storage.sql.exec('CREATE INDEX "conclave.orders.user" ON orders (user, approvedAt)');
+  storage.kv.put("conclave.orders-version", 1);
+  new OrderStore(storage).add(order("b"));
+  assert.deepEqual(listAll(new OrderStore(storage), ANN), ["b", "a"]);
+  assert.deepEqual(Object.keys(storage.dump().tables), ["conclave.orders"]);
 });
 
 test("if the starter's own code first runs after `Approvals`, its orders are added to the others", () => {

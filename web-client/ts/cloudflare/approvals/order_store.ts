@@ -2,7 +2,8 @@
 import type { Order, OrderPage, OrderStatus, OrderSummary } from "../../agents/rules/order.js";
 import type { ObjectStorage } from "../../hosts/durable_object/storage.js";
 import type { UserAddress } from "../../rules/types.js";
-import { COLUMNS, eraseKeyedOrders, FIELDS, mergeStarterTable, openOrderTable } from "./order_table.js";
+import { isSetUp } from "../tables.js";
+import { COLUMNS, eraseKeyedOrders, FIELDS, setUpOrderTable, TABLE, takeOverStarterTable } from "./order_table.js";
 import { countPageRows, type OrderRow, PAGE_ORDERS_MAX } from "./rules/order_backup.js";
 
 const PAGE_SIZE = 10;
@@ -19,25 +20,25 @@ export class OrderStore {
   }
 
   add(order: Order): void {
-    const statement = `INSERT INTO ${this.#table()} (${COLUMNS}) VALUES (${PLACEHOLDERS})`;
+    const statement = `INSERT INTO ${TABLE} (${COLUMNS}) VALUES (${PLACEHOLDERS})`;
     this.#query(statement, ...FIELDS.map((field) => order[field]));
   }
 
   get(id: string): Order | undefined {
-    return this.#query<Order>(`SELECT ${COLUMNS} FROM ${this.#table()} WHERE id = ?`, id)[0];
+    return this.#query<Order>(`SELECT ${COLUMNS} FROM ${TABLE} WHERE id = ?`, id)[0];
   }
 
   /** Stores an order's receipt and marks it as running. Like `finish`, it does nothing if the order has been erased. */
   start(id: string, receipt: ArrayBuffer): void {
-    this.#query(`UPDATE ${this.#table()} SET status = 'running', receipt = ? WHERE id = ?`, receipt, id);
+    this.#query(`UPDATE ${TABLE} SET status = 'running', receipt = ? WHERE id = ?`, receipt, id);
   }
 
   finish(id: string, status: OrderStatus, reason = ""): void {
-    this.#query(`UPDATE ${this.#table()} SET status = ?, reason = ? WHERE id = ?`, status, reason, id);
+    this.#query(`UPDATE ${TABLE} SET status = ?, reason = ? WHERE id = ?`, status, reason, id);
   }
 
   countPending(user: UserAddress): number {
-    const statement = `SELECT 1 FROM ${this.#table()} WHERE user = ? AND status IN ('approved', 'running')`;
+    const statement = `SELECT 1 FROM ${TABLE} WHERE user = ? AND status IN ('approved', 'running')`;
     return this.#query(statement, user).length;
   }
 
@@ -47,12 +48,12 @@ export class OrderStore {
    */
   list(user: UserAddress, before: string | null): OrderPage {
     const [cursor] = this.#query<{ approvedAt: number; row: number }>(
-      `SELECT approvedAt, rowid AS row FROM ${this.#table()} WHERE user = ? AND id = ?`,
+      `SELECT approvedAt, rowid AS row FROM ${TABLE} WHERE user = ? AND id = ?`,
       user,
       before,
     );
     const rows = this.#query<OrderSummary>(
-      `SELECT id, description, approvedAt, status, reason, typeof(receipt) = 'blob' AS hasReceipt FROM ${this.#table()}
+      `SELECT id, description, approvedAt, status, reason, typeof(receipt) = 'blob' AS hasReceipt FROM ${TABLE}
        WHERE user = ? AND (approvedAt, rowid) < (?, ?) ORDER BY approvedAt DESC, rowid DESC LIMIT ?`,
       user,
       cursor?.approvedAt ?? Number.MAX_SAFE_INTEGER,
@@ -65,17 +66,17 @@ export class OrderStore {
 
   /** Returns the receipt of the order `id`, or `null` if it has none or is not `user`'s. */
   receipt(user: UserAddress, id: string): ArrayBuffer | null {
-    const statement = `SELECT receipt FROM ${this.#table()} WHERE user = ? AND id = ?`;
+    const statement = `SELECT receipt FROM ${TABLE} WHERE user = ? AND id = ?`;
     return this.#query<{ receipt: ArrayBuffer | null }>(statement, user, id)[0]?.receipt ?? null;
   }
 
   delete(id: string): void {
-    this.#query(`DELETE FROM ${this.#table()} WHERE id = ?`, id);
+    this.#query(`DELETE FROM ${TABLE} WHERE id = ?`, id);
   }
 
   /** Deletes `user`'s orders and receipts. Returns the ids of those that were running, whose outcome is now unknown. */
   erase(user: UserAddress): string[] {
-    const statement = `DELETE FROM ${this.#table()} WHERE user = ? RETURNING id, status`;
+    const statement = `DELETE FROM ${TABLE} WHERE user = ? RETURNING id, status`;
     const erased = this.#query<Pick<Order, "id" | "status">>(statement, user);
     eraseKeyedOrders(this.#storage, user);
     return erased.filter(({ status }) => status === "running").map(({ id }) => id);
@@ -86,33 +87,28 @@ export class OrderStore {
     // Measure the rows first, because a hundred of the largest receipts would not fit into memory.
     const sizes = this.#query<{ bytes: number }>(
       `SELECT ifnull(length(receipt), 0) + length(CAST(description || reason || proposal AS BLOB)) AS bytes
-       FROM ${this.#table()} WHERE id > ? ORDER BY id LIMIT ?`,
+       FROM ${TABLE} WHERE id > ? ORDER BY id LIMIT ?`,
       after,
       PAGE_ORDERS_MAX,
     );
     const count = countPageRows(sizes.map(({ bytes }) => bytes));
-    const statement = `SELECT ${COLUMNS}, receipt FROM ${this.#table()} WHERE id > ? ORDER BY id LIMIT ?`;
+    const statement = `SELECT ${COLUMNS}, receipt FROM ${TABLE} WHERE id > ? ORDER BY id LIMIT ?`;
     return this.#query(statement, after, count);
   }
 
   /** Adds the rows whose ids the table does not have yet, and returns their number. */
   addMissingRows(rows: readonly OrderRow[]): number {
-    const statement = `INSERT OR IGNORE INTO ${this.#table()} (${COLUMNS}, receipt)
+    const statement = `INSERT OR IGNORE INTO ${TABLE} (${COLUMNS}, receipt)
        VALUES (${PLACEHOLDERS}, ?) RETURNING 1`;
     let added = 0;
     for (const row of rows) added += this.#query(statement, ...FIELDS.map((field) => row[field]), row.receipt).length;
     return added;
   }
 
-  /** Opens the table, and returns its name for use in SQL. */
-  #table(): string {
-    const name = openOrderTable(this.#storage);
-    if (!this.#hasMerged) mergeStarterTable(this.#storage);
-    this.#hasMerged = true;
-    return name;
-  }
-
   #query<Row>(statement: string, ...values: unknown[]): Row[] {
+    if (!isSetUp(this.#storage, "orders")) setUpOrderTable(this.#storage);
+    else if (!this.#hasMerged) takeOverStarterTable(this.#storage);
+    this.#hasMerged = true;
     return this.#storage.sql.exec(statement, ...values).toArray() as Row[];
   }
 }

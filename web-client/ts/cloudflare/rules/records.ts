@@ -17,9 +17,6 @@ const SETTLE_MS = 1_000;
 const GAP_MS = { shortest: 5_000, perPost: 50 };
 const RETRY_MS = { first: 10_000, longest: DAY_MS };
 
-/** The number of attempts after which a record is reported to the operator. They span about five minutes. */
-export const FAILING_ATTEMPTS = 6;
-
 /** What the app has received of one conversation. */
 export interface RecordProgress {
   /** The number of posts. */

@@ -3,7 +3,7 @@ import { PROPOSAL_LIMITS, readChoice, readProposal } from "../../../agents/rules
 import type { AgentAddress, Post } from "../../../rules/types.js";
 import type { TextName } from "./wording.js";
 
-/** The maximum number of unfinished orders per user. Each needs a timer, and an agent has at most 1,000. */
+/** The maximum number of unfinished orders per user. An agent has at most 1,000 in total. */
 const PENDING_MAX = 3;
 
 /** What is known about a "Yes" to the proposal that is open in its conversation. */

@@ -56,7 +56,7 @@ export interface ApprovalWording {
   readonly tooDistant: string;
   /** The user already has three orders in progress. */
   readonly tooManyOrders: string;
-  /** The agent has reached its limit on timers. */
+  /** The agent already has 1,000 unfinished orders. */
   readonly busy: string;
 
   /** The order is cancelled, because the user's device or the agent is retired or suspended. */
