@@ -60,9 +60,9 @@ export interface ChatProps extends ChatAppearance {
    */
   readonly isEnded?: boolean | undefined;
   /**
-   * Whether your app expects this conversation, so that the chat accepts an invitation to it without asking. That makes
-   * all members known, so **set it only if your app chose or checked them,** never for any address from a link or the
-   * list.
+   * Whether your app expects this conversation, so that the chat accepts an invitation to it without asking. **Set it
+   * only if your app chose or checked the members,** because anyone can put an address in a link or in the list. It
+   * applies to this conversation alone: the members stay strangers until the user writes to them.
    *
    * It never lifts a block. The user is still asked if a member's key has changed, if a device is unaccepted, retired
    * or suspended, or if accepting fails.

@@ -65,3 +65,12 @@ test("formatTime() shows a question mark for an invalid time", () => {
 test("a retired device's error is explained, instead of being reported as unexpected", () => {
   assert.match(CHAT_LABELS.error(new ConclaveError("device-retired", "retired")), /is retired.*Use another device/);
 });
+
+test("formatPeople() omits witnesses, and refers to them without names if nobody else is left", () => {
+  const witnesses = ["agent:one", "agent:two"];
+  const show = new ChatPresenter({}, new Date(0), assert.fail, witnesses);
+  assert.equal(show.formatPeople(["user:ben", ...witnesses]), "ben");
+  assert.equal(show.formatPeople(witnesses), "the witnesses");
+  assert.equal(show.formatPeople(["agent:one"]), "a witness");
+  assert.equal(show.formatPeople([]), "");
+});

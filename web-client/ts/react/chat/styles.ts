@@ -155,7 +155,8 @@ const FRAME = `
 .conclave-bar .conclave-names { white-space: normal; }
 @media (max-width: 30rem) { .conclave-bar > .conclave-avatars { display: none; } .conclave-bar h2 { font-size: 0.875rem; } }
 .conclave-witnesses { flex: none; margin: 0; padding: 0.25rem 1rem; border-bottom: 1px solid var(--_border); font-size: 0.8125rem; }
-.conclave-witnesses > summary { padding-block: 0.1875rem; color: var(--_muted); cursor: pointer; }
+.conclave-witnesses[open] { padding-bottom: 0.625rem; }
+.conclave-witnesses > summary { display: list-item; padding-block: 0.1875rem; color: var(--_muted); cursor: pointer; }
 .conclave-export:not(:empty) {
   display: grid; gap: 0.5rem; min-height: 3rem; padding: 0.75rem 1rem; overflow-y: auto;
   border-bottom: 1px solid var(--_border); background: var(--_sunken); font-size: 0.8125rem;

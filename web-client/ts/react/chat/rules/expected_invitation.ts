@@ -9,8 +9,7 @@ type InvitationFacts = Pick<ConversationStatus, "members" | "isBlocked" | "isHid
 
 /**
  * Returns whether there is an invitation, and nothing about it needs the user's judgement. The app vouches for who the
- * members are, but not for their keys or devices, and it cannot overrule the user. Accepting also lifts a block on a
- * two-member conversation and renews storage quotas, so it must never happen without an invitation.
+ * members are, but not for their keys or devices, and it cannot overrule the user.
  */
 export function canAcceptUnasked(
   { invitation, members, isBlocked, isHidden }: InvitationFacts,

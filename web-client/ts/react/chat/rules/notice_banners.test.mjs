@@ -67,6 +67,48 @@ test("the waiting notice gives the number of signatures still needed, unless all
   assert.deepEqual([3, 4].map(enoughOf), [1, undefined]);
 });
 
+test("the waiting notice omits witnesses, and gives a number only if it applies to the members that it names", () => {
+  function noticeOf(awaited, signaturesNeeded) {
+    const members = awaited.map((name) => ({ agent: `agent:${name}`, isAwaited: true }));
+    const progress = { stage: "proposed", signedBy: ["agent:ann", "agent:dan"], signaturesNeeded };
+    const facts = factsOf({ members, rows: [{ author: "agent:ann", progress }], witnesses: ["agent:w1", "agent:w2"] });
+    const notices = selectNotices(facts);
+    assert.equal(pendingNoticeInfo(notices, facts.view).namesAwaited, true);
+    return [notices[0].members.join(), notices[0].enough];
+  }
+  assert.deepEqual(noticeOf(["ben", "w1"], 3), ["agent:ben", undefined]);
+  assert.deepEqual(noticeOf(["ben", "cem", "w1"], 3), ["agent:ben,agent:cem", 1]);
+  assert.deepEqual(noticeOf(["w1", "w2"], 3), ["agent:w1,agent:w2", 1]);
+});
+
+test("a warning about a witness is still shown", () => {
+  const witnesses = ["agent:w1"];
+  const members = [ann(), { agent: "agent:w1", device: "ok" }];
+  for (const [kind, facts] of Object.entries({
+    changedKey: { warnings: { changedKeys: witnesses } },
+    memberStorageFull: { warnings: { fullMembers: witnesses } },
+    agentsNotFound: { unregistered: witnesses },
+  }))
+    assert.deepEqual(selectNotices(factsOf({ members, witnesses, ...facts })), [{ kind, members: witnesses }]);
+});
+
+test("an expected invitation is shown only once accepting it has failed", () => {
+  const invitation = { from: "user:ben", isWaiting: false };
+  const waiting = { ...invitation, isWaiting: true };
+  assertStates([
+    [{ invitation, acceptance: "pending" }, "", "open"],
+    [{ invitation: waiting, acceptance: "pending" }, "", "early"],
+    [{ invitation: waiting, acceptance: "pending", status: "offline" }, "offline", "early"],
+    [{ invitation: waiting, acceptance: new Error("failed") }, "error invitation", "closed"],
+  ]);
+});
+
+test("the header keeps its buttons while an expected invitation is being accepted", () => {
+  const accepting = { invitation: { from: "user:ann" }, acceptance: "pending", rows: [{}] };
+  assert.equal(shouldOfferBlock(factsOf({ ...accepting, members: [ann(), ann()] })), true);
+  assert.equal(shouldOfferHide(factsOf({ ...accepting, members: [ann(), ann(), ann()] })), true);
+});
+
 test("the `comeBackOnline` notice is shown only if the user's return would help certify a post", () => {
   const needing = { postsNeedingYou: 1 };
   const unsigned = { author: "agent:u-ann", progress: { stage: "proposed", signedBy: [] } };

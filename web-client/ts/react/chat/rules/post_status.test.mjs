@@ -11,7 +11,7 @@ const agents = (letters) => Array.from(letters, (letter) => `agent:${letter}`);
 
 /** Returns the status that `reader` sees for a post by member `a`. Each letter stands for one member. */
 function said(stage, { group = "abcd", signed = "", stored = "", retired = "", reader = "a", ...more } = {}) {
-  const { isOverdue = true, isFinal = false, arrival = 1 } = more;
+  const { isOverdue = true, isFinal = false, arrival = 1, witnesses = "" } = more;
   const [own] = agents(reader);
   const members = agents(group).map((agent) => ({ agent, device: agents(retired).includes(agent) ? "retired" : "ok" }));
   const steps = { stage, signedBy: agents(signed), storedBy: agents(stored), votesNeeded: Math.min(group.length, 3) };
@@ -20,7 +20,8 @@ function said(stage, { group = "abcd", signed = "", stored = "", retired = "", r
     { author: "agent:a", hash: "h", content: [], ...steps, isSigning: more.isSigning, ...facts },
     { viewer: { address: own }, members, start: 0 },
   );
-  const outcome = postDisplayStatus(row, { own, members, isFinal, isQueued: more.isQueued }, isOverdue);
+  const context = { own, members, witnesses: agents(witnesses), isFinal, isQueued: more.isQueued };
+  const outcome = postDisplayStatus(row, context, isOverdue);
   return [outcome.kind, ...(outcome.members ?? [])].join(" ").replaceAll("agent:", "");
 }
 
@@ -44,6 +45,13 @@ test("a post needs its author until the author has voted, even if the others cou
 
 test("a post's status omits a retired device", () => {
   assert.equal(said("proposed", { signed: "a", retired: "d" }), "waitingThenMustBeOnline b c");
+});
+
+test("a post's status omits witnesses, unless the wait is up to them", () => {
+  const witnesses = "cd";
+  assert.equal(said("stored", { witnesses, signed: "abcd", stored: "ac" }), "waitingFor b");
+  assert.equal(said("stored", { witnesses, signed: "abcd", stored: "ab" }), "waitingFor c d");
+  assert.equal(said("stored", { witnesses, signed: "abcd", stored: "a" }), "waitingFor c d");
 });
 
 test("another member's post is shown as waiting only for its author until the author has signed", () => {
