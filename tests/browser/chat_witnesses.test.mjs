@@ -58,7 +58,7 @@ describe("a chat for a deal that the app has created", () => {
       return endpoint;
     }
     const [hanna, ...witnesses] = await Promise.all([
-      open({ credential: await loginToken(`hanna${id}`) }),
+      loginToken(`hanna${id}`).then((credential) => open({ credential })),
       ...["a", "b"].map((letter) => open({ name: `notary-${id}${letter}`, credential: PROGRAM_KEY })),
     ]);
     const page = await (await suite.browser.newContext({ viewport: { width: 420, height: 620 } })).newPage();
