@@ -1,5 +1,5 @@
-// Tests the printout of a deal's record, as a card issuer would get it months later. Set `PRINTOUTS` to a folder to keep
-// the PDF files.
+// Tests the printout of a deal's record, as a card issuer would get it months later. Set `PRINTOUTS` to a folder to
+// keep the PDF files.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

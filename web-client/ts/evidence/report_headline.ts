@@ -11,6 +11,7 @@ import { inactiveMembers } from "./inactive_signers.js";
 import type { ReportedMessage } from "./report_messages.js";
 import { formatList, formatNames } from "./member_names.js";
 import {
+  authorsOf,
   earliestConfirmationMs,
   hasPendingPosts,
   misdatedConfirmations,
@@ -69,7 +70,7 @@ function memberNamesText(some: Members, result: VerifiedExport): string {
 export function signedByText(result: VerifiedExport, isKeyTrusted: boolean): string {
   const { posts, members } = result;
   if (posts.length === 0) return "This file has no messages";
-  const authors = members.filter(({ agent }) => posts.some(({ author }) => author === agent));
+  const authors = authorsOf(result);
   const names = formatNames(authors, members);
   const by = (role: string): string => (isKeyTrusted ? `by ${role}${names}` : `in the name of ${names}`);
   if (posts.length === 1) return `This message is signed ${by("its author, ")}`;

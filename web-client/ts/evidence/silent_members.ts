@@ -2,7 +2,7 @@
 import type { Member } from "../rules/evidence/history_lines.js";
 import { withCountedSignatures } from "./inactive_signers.js";
 import type { VerifiedExport } from "./verify.js";
-import { countVouchedPosts } from "./vouching.js";
+import { authorsOf, countVouchedPosts } from "./vouching.js";
 
 /**
  * Groups the members without a post by a phrase that says what they did. It speaks only of this file, because they may
@@ -11,9 +11,9 @@ import { countVouchedPosts } from "./vouching.js";
 export function groupSilentMembers(verified: VerifiedExport): Map<string, Member[]> {
   const result = withCountedSignatures(verified);
   const { members, posts } = result;
-  const authors = new Set(posts.map(({ author }) => author));
+  const authors = authorsOf(result);
   const groups = new Map<string, Member[]>();
-  for (const member of members.filter(({ agent }) => !authors.has(agent))) {
+  for (const member of members.filter((one) => !authors.includes(one))) {
     const phrase = describeSigning(countVouchedPosts(member.agent, result), posts.length);
     groups.set(phrase, [...(groups.get(phrase) ?? []), member]);
   }

@@ -20,6 +20,10 @@ export function countVouchedPosts(member: AgentAddress, { posts, anchors, comple
   );
 }
 
+/** Returns the members that wrote at least one of the file's posts. */
+export const authorsOf = ({ members, posts }: VerifiedExport): VerifiedExport["members"] =>
+  members.filter(({ agent }) => posts.some(({ author }) => author === agent));
+
 /** Returns whether a member reports pending posts beyond those that it confirms. */
 export const hasPendingPosts = ({ pending }: CompletenessStatement): boolean =>
   pending.unfinished > 0 || pending.staged;

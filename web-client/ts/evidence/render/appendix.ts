@@ -27,8 +27,8 @@ function collapsibleSection(name: string, title: string, ...contents: Child[]): 
 }
 
 /**
- * Renders each attachment's size, type, hash and status. A printout also has the pictures here, so that they do not push the
- * messages off the first page. `label` tells the attachments of two compared files apart.
+ * Renders each attachment's size, type, hash and status. A printout also has the pictures here, so that they do not
+ * push the messages off the first page. `label` tells the attachments of two compared files apart.
  */
 export function attachmentsView({ report, pictures }: MessageSource, label?: string): Child {
   if (report.files.length === 0) return undefined;

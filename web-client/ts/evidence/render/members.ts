@@ -4,14 +4,15 @@ import { deviceScopeCaveat } from "../devices_finding.js";
 import { formatNames } from "../member_names.js";
 import { namedMembers } from "../report_headline.js";
 import { groupSilentMembers } from "../silent_members.js";
+import { authorsOf } from "../vouching.js";
 import { type Child, element } from "./dom.js";
 import type { MessageSource } from "./messages.js";
 
 /** Renders the section, or nothing if the check failed. A program's long id is left to the appendix. */
 export function membersView({ report: { result }, app }: MessageSource): Child {
   if (!result?.signaturesValid) return undefined;
-  const { members, posts } = result;
-  const authors = members.filter(({ agent }) => posts.some(({ author }) => author === agent));
+  const { members } = result;
+  const authors = authorsOf(result);
   const row = (role: string, group: readonly Member[]): Child[] => {
     const named = namedMembers(group, result);
     const others = group.filter((member) => !named.includes(member));

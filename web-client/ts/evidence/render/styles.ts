@@ -92,9 +92,12 @@ const MESSAGES = `
 .conclave-report [data-part=data] table { width: auto; margin: 0; font-size: 1em; }
 .conclave-report [data-part=data] :is(th, td) { min-width: 4em; padding: 0.0625em 0.5em; overflow: clip; border: 1px solid var(--_edge); }
 .conclave-report [data-part=data] th { min-width: 2em; color: var(--_muted); font-weight: 400; }
+/* A long value would squeeze the keys to a few letters a line. Deeper keys may shrink, so that the table fits. */
+.conclave-report [data-part=data] th:not(td td th) > p { width: max-content; max-width: min(14em, 25vw); }
 .conclave-report [data-part=data] td:has(> table) { padding: 0; }
 .conclave-report [data-part=data] td > table { width: 100%; border-style: hidden; }
-.conclave-report [data-part=data] .report-block:not(:only-child) { min-width: 8em; }
+/* A block that is off screen has no width of its own, so its cell would collapse. */
+@media screen { .conclave-report :is(th, td) .report-block:not(:only-child) { min-width: 8em; } }
 .conclave-report figure { padding: 0.5em 0.875em 0.875em; border: 1px solid var(--_edge); border-left-width: 3px; background: var(--_sunken); break-inside: avoid; }
 .conclave-report canvas { display: block; max-width: min(100%, 400px); max-height: 400px; margin-top: 0.375em; outline: 1px solid var(--_edge); }
 .conclave-report .report-mark { color: var(--_tone); font-weight: 600; }
@@ -146,7 +149,7 @@ const APPENDIX = `
 }
 `;
 
-/** Fits a deal of about ten short messages on one A4 or Letter page, and starts the appendix on the next. */
+/** Fits a deal of nine short messages on one A4 or Letter page, and starts the appendix on the next. */
 const PRINT = `
 @media print {
   .conclave-report { --_background: white; --_text: black; font-size: 9pt; line-height: 1.25; }
@@ -172,6 +175,8 @@ const PRINT = `
   .conclave-report div.report-app { width: fit-content; padding-block: 0; }
   .conclave-report .report-app :is(ul, li) { display: inline; padding: 0; }
   .conclave-report :is(.report-summary > * + *, .report-steps ol) { margin-top: 0.25em; }
+  /* Each note is already beside its message. */
+  .conclave-report .report-summary:not(:has(> p, [data-tone=caution])) { display: none; }
   .conclave-report .report-steps { display: block; break-inside: avoid; }
   .conclave-report .report-steps ol { padding-left: 1.75em; list-style: decimal; }
   .conclave-report .report-messages ~ .report-appendix { break-before: page; }
