@@ -183,34 +183,36 @@ async function countPages(page, format, name) {
   return pdf.toString("latin1").match(/\/Type \/Page\b/g).length;
 }
 
-for (const [language, deal] of Object.entries(DEALS)) {
-  for (const [place, open] of Object.entries({ "the verify page": openVerifyPage, "an app": openAppPage })) {
-    test(`130 days later, a deal prints on one page plus the appendix, in ${language} from ${place}`, async () => {
-      const page = await open(records[language], deal);
-      assert.equal(await page.getByTestId("verdict").getAttribute("data-verdict"), "open-ended");
-      assert.equal(await page.locator("[data-testid=mark], [data-tone=caution]").count(), 0);
-      await assertAccessibleInBothThemes(page);
-      assert.match(await page.getByTestId("signers").innerText(), /deal-f86.*hanna@example\.org .*on device u-/s);
-      await page.emulateMedia({ colorScheme: null });
+test("130 days later, a deal prints on one page plus the appendix", async (t) => {
+  for (const [language, deal] of Object.entries(DEALS)) {
+    for (const [place, open] of Object.entries({ "the verify page": openVerifyPage, "an app": openAppPage })) {
+      await t.test(`in ${language}, from ${place}`, async () => {
+        const page = await open(records[language], deal);
+        assert.equal(await page.getByTestId("verdict").getAttribute("data-verdict"), "open-ended");
+        assert.equal(await page.locator("[data-testid=mark], [data-tone=caution]").count(), 0);
+        await assertAccessibleInBothThemes(page);
+        assert.match(await page.getByTestId("signers").innerText(), /deal-f86.*hanna@example\.org .*on device u-/s);
+        await page.emulateMedia({ colorScheme: null });
 
-      for (const format of FORMATS) assert.equal(await countPages(page, format, `${language}, ${place}`), 2, format);
-      // The picture returns from the appendix after printing.
-      await page.getByTestId("post").locator("canvas").waitFor();
-      await page.getByTestId("appendix").evaluate((appendix) => (appendix.style.display = "none"));
-      for (const format of FORMATS) assert.equal(await countPages(page, format), 1, format);
+        for (const format of FORMATS) assert.equal(await countPages(page, format, `${language}, ${place}`), 2, format);
+        // The picture returns from the appendix after printing.
+        await page.getByTestId("post").locator("canvas").waitFor();
+        await page.getByTestId("appendix").evaluate((appendix) => (appendix.style.display = "none"));
+        for (const format of FORMATS) assert.equal(await countPages(page, format), 1, format);
 
-      await page.emulateMedia({ media: "print" });
-      const text = await page.locator("main").innerText();
-      for (const part of [...USERS, ...deal.texts, ...deal.fileNames, deal.item, "How to check this report"])
-        assert.ok(text.includes(part), part);
-      assert.equal(text.match(/signed no later than/g).length, deal.texts.length);
-      assert.equal(text.match(/UTC/g).length, 1);
-      assert.match(text, /Signed but wrote nothing in this file:\s*2 members/);
-      assert.doesNotMatch(text, /[{}]|deal-f86|[\da-f]{64}/);
-      await page.context().close();
-    });
+        await page.emulateMedia({ media: "print" });
+        const text = await page.locator("main").innerText();
+        for (const part of [...USERS, ...deal.texts, ...deal.fileNames, deal.item, "How to check this report"])
+          assert.ok(text.includes(part), part);
+        assert.equal(text.match(/signed no later than/g).length, deal.texts.length);
+        assert.equal(text.match(/UTC/g).length, 1);
+        assert.match(text, /Signed but wrote nothing in this file:\s*2 members/);
+        assert.doesNotMatch(text, /[{}]|deal-f86|[\da-f]{64}/);
+        await page.context().close();
+      });
+    }
   }
-}
+});
 
 test("a printout is the same whether or not the reader has expanded the appendix", async () => {
   const printedText = async (page) => {
