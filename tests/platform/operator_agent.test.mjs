@@ -97,7 +97,7 @@ describe("operator commands that call the agent", () => {
     const { code, stdout } = await run("status");
     assert.equal(code, 3, stdout);
     assert.match(stdout, /^Agent +works$[^]*failing for 3 of its timers: "close:7", .*, …$[^]*deleted 2 of its/m);
-    assert.match(stdout, /post the outcome of 4 of its orders/);
+    assert.match(stdout, /cannot finish 4 of its orders/);
     assert.doesNotMatch(stdout, /[^\P{C}\n]/u);
   });
 

@@ -33,12 +33,14 @@ export function objectStorage(database = new DatabaseSync(":memory:"), steps = I
       list: ({ prefix }) => entries().filter(([key]) => key.startsWith(prefix)),
     },
     transactionSync(work) {
-      database.exec("BEGIN");
+      database.exec("SAVEPOINT work");
       try {
         work();
-        database.exec("COMMIT");
+      } catch (error) {
+        database.exec("ROLLBACK TO work");
+        throw error;
       } finally {
-        if (database.isTransaction) database.exec("ROLLBACK");
+        database.exec("RELEASE work");
       }
     },
     dump: () => ({
@@ -70,6 +72,7 @@ export function openAgent(queues, endpoint) {
     closing: closing.signal,
     slots: { handlers: new HandlerSlots(1), background: new HandlerSlots(Infinity) },
     keepOpenDuring: (work) => work(),
+    fail: (error) => stop(error),
     onSuccess() {},
     onError: ({ message }, { timer, order }) => errors.push(`${timer ?? order}: ${message}`),
   };

@@ -15,7 +15,7 @@ import { quoteUntrusted } from "../shared/terminal.mjs";
  * @property {string[]} advice What the operator should do about the problem.
  * @property {FailingTimers} [failingTimers] The app's timers that keep failing, even if the agent itself works.
  * @property {number} [failingRecords] The number of conversations whose record keeps failing.
- * @property {number} [failingOrders] The number of finished orders whose outcome cannot be posted.
+ * @property {number} [failingOrders] The number of orders that the agent cannot finish.
  * @property {boolean} [hasApprovals] Whether the agent uses `Approvals`, and so has orders to back up.
  */
 
@@ -97,8 +97,8 @@ export function jobWarnings({ failingTimers, failingRecords, failingOrders }) {
   }
   if (failingOrders) {
     warnings.push(
-      `your agent keeps failing to post the outcome of ${Number(failingOrders)} of its orders\n` +
-        "Each post is retried at least daily. See the Worker's log for the errors.",
+      `your agent cannot finish ${Number(failingOrders)} of its orders, or tell their users the outcome\n` +
+        "Each is retried at least daily while the agent has an `Approvals`. See the Worker's log for the errors.",
     );
   }
   return warnings;

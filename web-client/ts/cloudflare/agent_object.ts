@@ -428,8 +428,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     const records = this.onRecord && this.#records;
     const agent = new AwakeAgent(this.#schedule, this.ctx.storage, {
       onMessage: (message, context) => this.onMessage?.(message, context),
-      // The orders start first, because they take over their former timers.
-      queues: [this.#link.approvals?.queue, this.#timers, records].filter((queue) => queue !== undefined),
+      queues: () => [this.#link.approvals?.queue, this.#timers, records].filter((queue) => queue !== undefined),
       records,
       onError: this.#link.onError,
     });
@@ -475,6 +474,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
         const loss = `the former agent's pending records were dropped, for ${dropped} of its conversations`;
         if (dropped > 0) this.#link.onError(new Error(loss));
       }
+      this.#link.approvals?.queue.takeOverTimers();
       return { endpoint, webhook: { url, signingKey }, admitsAll: (given.accept ?? "all") === "all", concurrency };
     } catch (thrown) {
       await endpoint.close();

@@ -43,8 +43,8 @@ export interface OpenedEndpoint {
 /** The work that the app's `AgentObject` subclass defines. */
 export interface AppWork {
   readonly onMessage: MessageHandler;
-  /** The queues of the kinds of job that the class handles, in the order in which they start. */
-  readonly queues: readonly Pick<JobQueue, "dueAt" | "run">[];
+  /** Returns the queues of the kinds of job that the class handles. */
+  readonly queues: () => Pick<JobQueue, "dueAt" | "run">[];
   /** Absent if the class has no `onRecord`. */
   readonly records: RecordQueue | undefined;
   readonly onError: (error: unknown, ids?: LogFields) => void;
@@ -175,7 +175,7 @@ export class AwakeAgent {
 
   #jobsDueAt(): number {
     try {
-      return Math.min(...this.#app.queues.map(({ dueAt }) => dueAt));
+      return Math.min(...this.#app.queues().map(({ dueAt }) => dueAt));
     } catch {
       // Expected: the jobs cannot be read, which running them reports.
       return Infinity;
@@ -201,7 +201,7 @@ export class AwakeAgent {
     const serving = server.run();
     // The server ends by itself only if the endpoint closes. Otherwise the agent is already closing.
     const onServerEnd = () => this.#startClosing(new Error("the app has closed the agent's endpoint"));
-    const loops = [serving.then(onServerEnd), ...this.#app.queues.map((queue) => queue.run(opened))];
+    const loops = [serving.then(onServerEnd), ...this.#app.queues().map((queue) => queue.run(opened))];
     const working = Promise.all(loops.map((loop) => loop.catch(this.#startClosing)));
     void reportLimitErrors(opened, this.#app);
     try {
@@ -252,22 +252,13 @@ export class AwakeAgent {
         this.#idle.recordActivity();
       },
     });
+    const { clock, conversationCache } = internalsOf(endpoint);
     // An endpoint in a Durable Object always has a cache, because it loads conversations on demand.
-    const cache = internalsOf(endpoint).conversationCache as ConversationCache;
+    const cache = conversationCache as ConversationCache;
     const maintenance = new MaintenanceRunner(this.#storage, cache);
-    const storageCleanup = new StorageCleanup(this.#storage, internalsOf(endpoint).clock, onError);
+    const storageCleanup = new StorageCleanup(this.#storage, clock, onError);
     const keepOpenDuring = (work: () => Promise<void>) => this.#idle.keepOpenDuring(work);
-    return {
-      ...opened,
-      cache,
-      slots,
-      server,
-      maintenance,
-      storageCleanup,
-      closing,
-      keepOpenDuring,
-      onSuccess,
-      onError,
-    };
+    const context = { closing, slots, keepOpenDuring, fail: this.#startClosing, onSuccess, onError };
+    return { ...opened, ...context, cache, server, maintenance, storageCleanup };
   }
 }

@@ -8,6 +8,7 @@ import type { AgentComponents } from "./awake_agent.js";
 import { eraseUser } from "./erasure.js";
 import { ErasureLeftovers, queuedTopics } from "./erasure_leftovers.js";
 import { requireKeyInRegistry, toHealthProblem } from "./health.js";
+import { IS_PENDING, JobTable } from "./jobs/job_table.js";
 import type { OperatorCall } from "./operator_route.js";
 import type { RecordQueue } from "./record_queue.js";
 import { ReplyBudget } from "./reply_budget.js";
@@ -49,17 +50,21 @@ export async function answerOperator(agent: OperatedAgent, call: OperatorCall): 
 }
 
 /** Reports an agent's failure in the response, rather than throwing it. An undefined field is left out. */
-async function checkHealth({ withOpenAgent, name, timers, records, hasOnRecord, approvals }: OperatedAgent) {
-  const problems = await withOpenAgent(({ endpoint }) => requireKeyInRegistry(endpoint)).then(
-    () => [],
-    (thrown: unknown) => [toHealthProblem(thrown)],
-  );
+async function checkHealth(agent: OperatedAgent): Promise<object> {
+  const { storage, timers, records, hasOnRecord, approvals } = agent;
+  const problems = await agent
+    .withOpenAgent(({ endpoint }) => requireKeyInRegistry(endpoint))
+    .then(
+      () => [],
+      (thrown: unknown) => [toHealthProblem(thrown)],
+    );
   return {
-    name: name(),
+    name: agent.name(),
     problems,
     failingTimers: timers.health,
     failingRecords: hasOnRecord ? records.failing.length : undefined,
-    failingOrders: approvals?.queue.failing.length,
+    // Nothing runs the orders that are left after a deploy has removed `Approvals`.
+    failingOrders: (approvals?.queue.failing ?? new JobTable(storage, "order").names(IS_PENDING)).length,
     hasApprovals: approvals !== undefined,
   };
 }

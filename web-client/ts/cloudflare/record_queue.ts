@@ -13,6 +13,7 @@ import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { checkAgentAddress } from "../rules/addresses.js";
 import { hasCode, unavailableError } from "../rules/errors.js";
 import type { Address, AgentAddress } from "../rules/types.js";
+import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { Semaphore } from "../rules/util/semaphore.js";
 import { DAY_MS } from "../rules/util/time.js";
 import { deleteHeldExport, readHeldExport } from "./held_exports.js";
@@ -65,24 +66,31 @@ export class RecordQueue extends JobQueue<RecordState> {
 
   /** Schedules a record for each certified post, until the endpoint closes. */
   async watch(context: JobContext): Promise<void> {
-    const { endpoint, keepOpenDuring } = context;
+    const { endpoint, keepOpenDuring, fail } = context;
     const { kv } = this.#storage;
     internalsOf(endpoint).beforeForget = (agent) => this.#flushBeforeForget(agent, context);
     let reconciledAt = kv.get<number>(RECONCILED_KEY) ?? 0;
     kv.delete(RECONCILED_KEY);
-    const reconcileIfDue = async (): Promise<void> => {
+    // This runs beside the loop, because it waits for a running `onRecord` call.
+    const reconciling = new CoalescingTask(() =>
+      keepOpenDuring(() => this.#reconcile(context)).catch((error: unknown) => {
+        reconciledAt = 0;
+        fail(error);
+      }),
+    );
+    const reconcileIfDue = (): void => {
       if (Date.now() < reconciledAt + DAY_MS) return;
       reconciledAt = Date.now();
-      await keepOpenDuring(() => this.#reconcile(context));
+      void reconciling.run();
     };
-    const events = endpoint.events();
-    await reconcileIfDue();
-    for await (const event of events) {
+    reconcileIfDue();
+    for await (const event of endpoint.events()) {
       if (event.kind === "post" && event.stage === "certified") this.#onPost(event.address);
       if (event.kind === "missed") reconciledAt = 0;
-      await reconcileIfDue();
+      reconcileIfDue();
     }
-    kv.put(RECONCILED_KEY, reconciledAt);
+    await reconciling.whenIdle();
+    if (reconciledAt > 0) kv.put(RECONCILED_KEY, reconciledAt);
   }
 
   /** Hands over every pending record now, and tries each file at least once. Rejects at the first failure. */

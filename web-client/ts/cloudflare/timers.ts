@@ -65,14 +65,14 @@ export class Timers extends JobQueue {
   }
 
   protected async perform(job: Job, context: JobContext): Promise<void> {
-    const isLastChance = job.attempts === TIMER_LIMITS.failingAfter;
+    const becomesFailing = job.attempts === TIMER_LIMITS.failingAfter;
     // An attempt that resets the object drops nothing afterwards. This timer already counts, but may still succeed.
-    if (isLastChance) this.#dropFailing(TIMER_LIMITS.failingMax + 1, context);
+    if (becomesFailing) this.#dropFailing(TIMER_LIMITS.failingMax + 1, context);
     try {
       await callTimerHandler(this.#handle, job.name, context);
       if (this.current(job) !== undefined) this.table.delete(job.name);
     } finally {
-      if (isLastChance) this.#dropFailing(TIMER_LIMITS.failingMax, context);
+      if (becomesFailing) this.#dropFailing(TIMER_LIMITS.failingMax, context);
     }
   }
 

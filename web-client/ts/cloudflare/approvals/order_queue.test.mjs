@@ -47,6 +47,7 @@ function open(storage, { run, onTimer = assert.fail, sent = [], send = () => {},
     findSent: async (_address, key) => sent.find((other) => other === key),
     sendOnce: async (_address, key) => (send(), sent.push(key)),
   };
+  queue.takeOverTimers();
   return { store, queue, timers, ...openAgent([queue, timers], endpoint) };
 }
 
@@ -73,9 +74,12 @@ test("no order is lost or runs again once done, wherever a kill interrupts it or
         instance.step();
         runs.push([key, new OrderStore(storage).get(key).status]);
       };
-      const agent = open(instance, { run, sent, send: instance.step });
+      const [{ value: agent }] = await Promise.allSettled([
+        Promise.try(open, instance, { run, sent, send: instance.step }),
+      ]);
+      if (agent === undefined) continue;
       // The user's "Yes" is delivered again after a kill.
-      if (!instance.isKilled() && new OrderStore(storage).get(placed) === undefined)
+      if (new OrderStore(storage).get(placed) === undefined)
         await Promise.allSettled([Promise.try(() => agent.queue.place(order(placed)))]);
       await advance(t, 10_000);
       await agent.close();
@@ -139,25 +143,35 @@ test("an order whose retry falls due during its attempt is not started a second 
 
 test("a failing action is given up after an hour, and its outcome is retried until it is posted", async (t) => {
   mockClock(t);
-  let isDown = false;
+  let isDown = true;
   const send = () => assert.ok(!isDown);
   const { queue, store } = open(objectStorage(), { run: () => Promise.reject(new Error("planted")), send });
   const nextAttempt = () => advance(t, queue.dueAt - Date.now());
   const placed = order(idOf("a"));
   queue.place(placed);
   await advance(t, 0);
-  await nextAttempt();
-  isDown = true;
   while (store.get(placed.id).status === "running") await nextAttempt();
   assert.deepEqual(
     [Date.now() - placed.approvedAt, store.get(placed.id).status, queue.failing],
     [HOUR_MS, "unknown", []],
   );
-  for (let attempt = 0; attempt < 9; attempt++) await nextAttempt();
+  assert.equal(queue.dueAt - Date.now(), 10_000);
+  for (let attempt = 0; attempt < 14; attempt++) await nextAttempt();
   assert.deepEqual([queue.dueAt - Date.now(), queue.failing], [DAY_MS, [placed.id]]);
   isDown = false;
   await nextAttempt();
   assert.equal(queue.dueAt, Infinity);
+});
+
+test("an order that cannot be read is retried later, and does not stop the agent", async (t) => {
+  mockClock(t);
+  const storage = objectStorage();
+  const { queue, errors, context } = open(storage, { run: assert.fail });
+  queue.place(order("a"));
+  storage.kv.put("conclave.orders-version", 2);
+  await advance(t, 0);
+  assert.match(errors[0], /^a: the orders are stored in version 2/);
+  assert.deepEqual([context.closing.aborted, queue.dueAt - Date.now()], [false, 5_000]);
 });
 
 test("orders have their own limit, beyond which nothing is stored", (t) => {

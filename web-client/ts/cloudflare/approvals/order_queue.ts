@@ -4,6 +4,7 @@
  */
 import { isOrderPending, type Order } from "../../agents/rules/order.js";
 import type { ObjectStorage } from "../../hosts/durable_object/storage.js";
+import { backoffMs, DAY_MS } from "../../rules/util/time.js";
 import { type JobContext, JobQueue, type Slots } from "../jobs/job_queue.js";
 import { type Job, JobTable } from "../jobs/job_table.js";
 import { type ApprovalParts, attemptOrder } from "./order_attempt.js";
@@ -12,6 +13,8 @@ import { isDelayed, nextAttemptAt } from "./rules/retries.js";
 
 /** New orders go before retries, so that actions that keep hanging delay a new order by at most one attempt. */
 const LIMITS = { jobsMax: 1_000, yieldsAfter: 1, failingAfter: 15 };
+/** The backoff after a reset, or a failure to post the outcome. A failed action follows `nextAttemptAt` instead. */
+const RETRY_MS = { first: 5_000, longest: DAY_MS };
 
 /** In 0.9.0, and in the starter's own code before it, an order had a timer named after its id. */
 const TIMER_PREFIX = "order:";
@@ -26,13 +29,12 @@ export class OrderQueue extends JobQueue {
     this.#parts = parts;
   }
 
-  /** Takes over the orders' former timers first. Without `Approvals`, a timer with such a name is the app's own. */
-  override async run(context: JobContext): Promise<void> {
+  /** Turns the orders' former timers into jobs. Without `Approvals`, a timer with such a name is the app's own. */
+  takeOverTimers(): void {
     for (const { name, dueAt } of this.#timers.select<Job>("name, dueAt", "name GLOB ?", `${TIMER_PREFIX}pit_*`)) {
       this.table.put({ name: name.slice(TIMER_PREFIX.length), dueAt, attempts: 0, state: null });
       this.#timers.delete(name);
     }
-    return super.run(context);
   }
 
   /** Stores an order together with its job. Throws `resource-exhausted`, and stores neither, if there are too many. */
@@ -46,11 +48,11 @@ export class OrderQueue extends JobQueue {
   }
 
   protected postponed(job: Job, now: number): Job {
-    const order = this.#parts.store.get(job.name);
-    return { ...job, dueAt: order === undefined ? now : nextAttemptAt(order, now) };
+    return { ...job, dueAt: now + backoffMs(RETRY_MS, job.attempts) };
   }
 
-  protected async perform({ name: id }: Job, { endpoint, closing, onError }: JobContext): Promise<void> {
+  protected async perform(job: Job, { endpoint, closing, onError }: JobContext): Promise<void> {
+    const id = job.name;
     const step = { ...this.#parts, endpoint, signal: closing };
     await attemptOrder(id, step).catch((error: unknown) => {
       closing.throwIfAborted();
@@ -58,6 +60,8 @@ export class OrderQueue extends JobQueue {
     });
     const order = this.#parts.store.get(id);
     if (order !== undefined && isOrderPending(order.status)) {
+      // This restarts the backoff, but one attempt keeps the job behind new orders.
+      if (this.current(job)) this.table.put({ ...job, dueAt: nextAttemptAt(order, Date.now()), attempts: 1 });
       if (isDelayed(order, Date.now())) await postNotice(order, "delayed", step);
       return;
     }

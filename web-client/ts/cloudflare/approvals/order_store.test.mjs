@@ -70,8 +70,10 @@ test("the starter's table, which 0.9.0 kept using, is renamed with its orders", 
   addStarterRow(storage, order("a", { receipt: bytes(9) }));
   storage.sql.exec('CREATE INDEX "conclave.orders.user" ON orders (user, approvedAt)');
   storage.kv.put("conclave.orders-version", 1);
-  new OrderStore(storage).add(order("b"));
-  assert.deepEqual(listAll(new OrderStore(storage), ANN), ["b", "a"]);
+  const store = new OrderStore(storage);
+  assert.throws(() => storage.transactionSync(() => (store.get("a"), assert.fail("rolled back"))), /rolled back/);
+  store.add(order("b"));
+  assert.deepEqual(listAll(store, ANN), ["b", "a"]);
   assert.deepEqual(Object.keys(storage.dump().tables), ["conclave.orders"]);
 });
 

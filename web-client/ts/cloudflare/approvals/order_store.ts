@@ -12,7 +12,7 @@ const PLACEHOLDERS = FIELDS.map(() => "?").join(", ");
 /** Every method throws `newer-schema` if a later release has written the table. The constructor accesses nothing. */
 export class OrderStore {
   readonly #storage: ObjectStorage;
-  /** Whether this instance has looked for the starter's table. Only other code creates it, so once is enough. */
+  /** Whether this instance has found no starter's table. Only other code creates it, so once is enough. */
   #hasMerged = false;
 
   constructor(storage: ObjectStorage) {
@@ -107,8 +107,7 @@ export class OrderStore {
 
   #query<Row>(statement: string, ...values: unknown[]): Row[] {
     if (!isSetUp(this.#storage, "orders")) setUpOrderTable(this.#storage);
-    else if (!this.#hasMerged) takeOverStarterTable(this.#storage);
-    this.#hasMerged = true;
+    else this.#hasMerged ||= !takeOverStarterTable(this.#storage);
     return this.#storage.sql.exec(statement, ...values).toArray() as Row[];
   }
 }

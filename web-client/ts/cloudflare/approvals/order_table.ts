@@ -45,13 +45,14 @@ export function setUpOrderTable(storage: ObjectStorage): void {
   });
 }
 
-/** Takes over the starter's table, if the object has one. It is renamed if possible, because receipts are large. */
-export function takeOverStarterTable(storage: ObjectStorage): void {
-  const { sql } = storage;
-  if (sql.exec("SELECT 1 FROM sqlite_master WHERE sql = ?", STARTER_TABLE_SQL).toArray().length === 0) return;
-  if (!hasTable(sql, NAME)) return void sql.exec(`ALTER TABLE orders RENAME TO ${TABLE}`);
-  sql.exec(`INSERT OR IGNORE INTO ${TABLE} (${COLUMNS}, receipt) SELECT * FROM orders`);
-  sql.exec("DROP TABLE orders");
+/** Takes over the starter's table, and returns whether there was one. Renaming it avoids copying the receipts. */
+export function takeOverStarterTable({ sql }: ObjectStorage): boolean {
+  if (sql.exec("SELECT 1 FROM sqlite_master WHERE sql = ?", STARTER_TABLE_SQL).toArray().length === 0) return false;
+  if (hasTable(sql, NAME)) {
+    sql.exec(`INSERT OR IGNORE INTO ${TABLE} (${COLUMNS}, receipt) SELECT * FROM orders`);
+    sql.exec("DROP TABLE orders");
+  } else sql.exec(`ALTER TABLE orders RENAME TO ${TABLE}`);
+  return true;
 }
 
 /** Deletes the keys under which the starter stored `user`'s orders in 0.7.0. */

@@ -34,11 +34,14 @@ export interface JobContext {
   /** The app's `concurrency` slots, and unlimited ones. A pause waits for the work in both. */
   readonly slots: { readonly handlers: Slots; readonly background: Slots };
   readonly keepOpenDuring: (work: () => Promise<void>) => Promise<void>;
+  /** Closes the agent because of an error that is not a single job's. */
+  readonly fail: (error: unknown) => void;
   readonly onSuccess: () => void;
   readonly onError: (error: unknown, ids: LogFields) => void;
 }
 
-const IS_WAITING = "name NOT IN (SELECT value FROM json_each(?))";
+/** The SQL condition for a pending job that is not running. Its parameter lists the running ones in JSON. */
+const IS_WAITING = `${IS_PENDING} AND name NOT IN (SELECT value FROM json_each(?))`;
 
 export abstract class JobQueue<State = null> {
   protected readonly table: JobTable<State>;
@@ -56,7 +59,7 @@ export abstract class JobQueue<State = null> {
 
   /** Does a job's work. The job is retried unless this deletes or reschedules it. */
   protected abstract perform(job: Job<State>, context: JobContext): Promise<unknown>;
-  /** Returns the job as it must be stored after a failed attempt. */
+  /** Returns the job as it must be stored after a failed attempt. It must not throw, which would stop the agent. */
   protected abstract postponed(job: Job<State>, now: number): Job<State>;
   /** Returns the slots of which each attempt occupies one. */
   protected abstract slots(context: JobContext): Slots;

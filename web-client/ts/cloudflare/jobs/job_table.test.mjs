@@ -50,6 +50,13 @@ test("the timers and records of 0.9.0 open whole, wherever a kill interrupts the
   assert.ok(steps > 5, `the migration took only ${steps} steps`);
 });
 
+test("the migration is repeated if the app rolls back a transaction around it", () => {
+  const storage = addFormerJobs(objectStorage());
+  const table = new JobTable(storage, "timer");
+  assert.throws(() => storage.transactionSync(() => (table.delete("new"), assert.fail("planted"))), /planted/);
+  assert.deepEqual(table.names("TRUE"), ["exhausted", "new"]);
+});
+
 test("jobs that 0.9.0 stored after a rollback are added to the others", () => {
   const storage = objectStorage();
   const earlier = { name: "before", dueAt: 1, attempts: 0, state: null };

@@ -5,12 +5,15 @@
 import type { ObjectStorage } from "../../hosts/durable_object/storage.js";
 import { hasTable, isSetUp, TABLE_VERSION, versionKey } from "../tables.js";
 
+/** The SQL condition for a job that has work to do. SQLite reads this number as infinity. */
+export const IS_PENDING = "dueAt < 9e999";
+
 const TABLE = '"conclave.jobs"';
-/** Only records are indexed, because the other kinds are few and an index adds a billed row to every write. */
+/** Only pending records are indexed, because the other kinds are few and an index adds a billed row to every write. */
 const SCHEMA = [
   `TABLE IF NOT EXISTS ${TABLE} (kind TEXT, name TEXT, dueAt REAL NOT NULL, attempts INTEGER NOT NULL,
      state TEXT NOT NULL, PRIMARY KEY (kind, name)) WITHOUT ROWID`,
-  `INDEX IF NOT EXISTS "conclave.jobs.due" ON ${TABLE} (kind, dueAt) WHERE kind = 'record'`,
+  `INDEX IF NOT EXISTS "conclave.jobs.due" ON ${TABLE} (kind, dueAt) WHERE kind = 'record' AND ${IS_PENDING}`,
 ];
 
 /** The tables of 0.9.0 and earlier, each with the columns that convert its rows to jobs. */
@@ -19,9 +22,6 @@ const FORMER_TABLES = Object.entries({
   "conclave.records": `'record', address, ifnull(dueAt, 9e999), attempts, json_object('notBefore', notBefore,
      'isBehind', json(iif(isBehind, 'true', 'false')), 'progress', json(progress))`,
 });
-
-/** The SQL condition for a job that has work to do, because SQLite reads this literal as infinity. */
-export const IS_PENDING = "dueAt < 9e999";
 
 export type JobKind = "timer" | "order" | "record";
 
@@ -39,7 +39,7 @@ export interface Job<State = null> {
 export class JobTable<State = null> {
   readonly #storage: ObjectStorage;
   readonly #kind: JobKind;
-  /** Whether this instance has looked for former tables. Only an earlier release creates one, so once is enough. */
+  /** Whether this instance has found no former table. Only an earlier release creates one, so once is enough. */
   #hasMigrated = false;
 
   constructor(storage: ObjectStorage, kind: JobKind) {
@@ -82,7 +82,8 @@ export class JobTable<State = null> {
     const exists = isSetUp(this.#storage, "jobs");
     const former = this.#hasMigrated ? [] : FORMER_TABLES.filter(([name]) => hasTable(this.#storage.sql, name));
     if (former.length > 0) this.#setUp(former);
-    this.#hasMigrated = true;
+    // Look again after migrating, because the app may roll back a transaction around this call.
+    this.#hasMigrated = former.length === 0;
     return exists || former.length > 0;
   }
 
