@@ -29,6 +29,7 @@ const PAGES = fs.globSync(["README.md", "docs/*.md", "{web-client,apps/*,example
 /** The folders from which code blocks are excerpted, each mapped to the test file that runs its code. */
 const EXAMPLES = {
   "apps/cli/init/templates": "release/quick_start",
+  "examples/nextjs": "release/nextjs",
   "examples/auction": "agents/object_timers",
   "examples/grpc-web": "agents/examples",
   "examples/xmtp-hello": "xmtp/guide",
@@ -205,9 +206,10 @@ const SCRIPTS = {
     },
   },
   "docs/nextjs.md": {
-    "<Conclave": ["release/nextjs", "an offer, its PDF and its acceptance reach the app's server"],
-    "await startDeal": ["release/nextjs", "an offer, its PDF and its acceptance reach the app's server"],
-    saveDelivery: ["release/nextjs", "a delivery fails unless the route itself confirms it"],
+    "<Conclave": ["release/nextjs", "the partner is not asked to accept the conversation"],
+    "await startDeal": ["release/nextjs", "the partner is not asked to accept the conversation"],
+    saveDelivery: ["release/nextjs", "an offer that is sent again and accepted again is charged once"],
+    saveNotice: ["release/nextjs", "a first post that waits for an absent user causes one notice"],
   },
   "docs/operations.md": {
     routeCommands: async (code) => {

@@ -1,7 +1,7 @@
 // The Worker: Conclave's backend for the browsers at /conclave/, and the deals for the app's server at /deals/.
 import { withPlacement } from "@conclave/client/cloudflare";
 import { routeConclave } from "conclave/worker";
-import { verifyToken, witnessNames } from "../lib/conclave/protocol";
+import { type EvidenceList, verifyToken, witnessNames } from "../lib/conclave/protocol";
 import { type Deal, evidenceKey } from "./witness";
 
 export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer, ConclaveShard } from "conclave/worker";
@@ -34,6 +34,22 @@ async function closeDeal(env: Env, id: string): Promise<Response> {
   return noContent();
 }
 
+async function listEvidence(env: Env, id: string): Promise<Response> {
+  const prefix = evidenceKey(id, "");
+  let page = await env.EVIDENCE.list({ prefix });
+  const objects = [...page.objects];
+  while (page.truncated) {
+    page = await env.EVIDENCE.list({ prefix, cursor: page.cursor });
+    objects.push(...page.objects);
+  }
+  objects.sort((a, b) => a.uploaded.getTime() - b.uploaded.getTime());
+  const names = objects.map(({ key }) => key.slice(prefix.length));
+  // A record's name contains a slash, and an attachment's hash does not.
+  const records = names.filter((name) => name.includes("/"));
+  const files = names.filter((name) => !name.includes("/"));
+  return Response.json({ records, files } satisfies EvidenceList);
+}
+
 async function readEvidence(env: Env, id: string, name: string): Promise<Response> {
   const object = await env.EVIDENCE.get(evidenceKey(id, name));
   // A user chose an attachment's contents, so give it a type that no browser renders.
@@ -48,7 +64,8 @@ async function routeDeals(request: Request, env: Env): Promise<Response> {
   if (!DEAL_ID.test(id)) return failure(400, "a deal's id must be 1 to 100 letters, digits, hyphens or underscores");
   if (request.method === "PUT") return startDeal(env, id, await request.json());
   if (request.method === "DELETE") return closeDeal(env, id);
-  if (request.method === "GET") return readEvidence(env, id, searchParams.get("name") ?? "");
+  const name = searchParams.get("name");
+  if (request.method === "GET") return name === null ? listEvidence(env, id) : readEvidence(env, id, name);
   return failure(405, "use PUT, DELETE or GET");
 }
 

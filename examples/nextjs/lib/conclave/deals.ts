@@ -1,6 +1,6 @@
 // The calls that the app's server makes to the Worker. They do not check who is asking, so their callers must.
 import "server-only";
-import { signToken } from "./protocol";
+import { type EvidenceList, signToken } from "./protocol";
 
 const TIMEOUT_MS = 30_000;
 
@@ -24,7 +24,12 @@ export async function closeDeal(dealId: string): Promise<void> {
   await callWorker("DELETE", dealId);
 }
 
-/** Returns an export by its delivery's `name`, or an attachment by its SHA-256 hash, or `null` if it is missing. */
+/** Lists all of a deal's stored records and attachments. The lists are empty for an unknown deal. */
+export async function listEvidence(dealId: string): Promise<EvidenceList> {
+  return (await (await callWorker("GET", dealId)).json()) as EvidenceList;
+}
+
+/** Returns a record by its name, or an attachment by its SHA-256 hash, or `null` if it is missing. */
 export async function readEvidence(dealId: string, name: string): Promise<Blob | null> {
   const response = await callWorker("GET", dealId, `?name=${encodeURIComponent(name)}`);
   return response.status === 204 ? null : response.blob();

@@ -1,4 +1,4 @@
-// What the app's server and the Worker share: signed tokens, the witnesses' names and the format of a delivery.
+// What the app's server and the Worker share: signed tokens, the witnesses' names and the formats of their calls.
 import type { MissingFile, RecordedPost } from "@conclave/client/cloudflare";
 import { errors, type JWTPayload, jwtVerify, SignJWT } from "jose";
 
@@ -12,13 +12,30 @@ const LIFETIME = "5 minutes";
 
 /** Some or all of a record's new, reliable posts. The same delivery can arrive more than once. */
 export interface Delivery {
+  readonly kind: "delivery";
   readonly dealId: string;
-  /** The name under which `readEvidence` finds the export that contains the posts. */
-  readonly name: string;
-  /** The posts, oldest first. It can be empty. */
+  /** The posts, oldest first. It is empty if the delivery only lists missing files. */
   readonly posts: readonly RecordedPost[];
-  /** The attachments that `readEvidence` lacked at the time. Only a `pending` one can still arrive. */
+  /** The attachments that had not been stored at the time. Only a `pending` one can still arrive. */
   readonly missingFiles: readonly Pick<MissingFile, "sha256" | "reason">[];
+}
+
+/** Says that a conversation's first post is waiting for a user. The same notice can arrive more than once. */
+export interface Notice {
+  readonly kind: "notice";
+  /** Identifies the notice. Each conversation has at most one. */
+  readonly id: string;
+  readonly dealId: string;
+  /** The user who wrote the post, such as `user:ann`. */
+  readonly from: string;
+  /** The user who must open the app before the post can be certified. */
+  readonly awaited: string;
+}
+
+/** The names under which `readEvidence` finds a deal's records, least recently updated first, and its attachments. */
+export interface EvidenceList {
+  readonly records: readonly string[];
+  readonly files: readonly string[];
 }
 
 /** Returns the names of a deal's two witnesses. They use a hash of its id, because a name has at most 32 characters. */
