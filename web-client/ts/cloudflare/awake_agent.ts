@@ -99,9 +99,6 @@ export class AwakeAgent {
   start(open: () => Promise<OpenedEndpoint>): void {
     const schedule = this.#schedule;
     schedule.recordOpenAttempt();
-    open()
-      .then((opened) => (this.#components = this.#createComponents(opened)))
-      .then(this.#opening.resolve, this.#opening.reject);
     this.#run()
       .then(
         (dueAt) => schedule.recordClose(Math.min(dueAt, this.#jobsDueAt())),
@@ -112,6 +109,9 @@ export class AwakeAgent {
         },
       )
       .then(this.#ending.resolve, this.#ending.reject);
+    open()
+      .then((opened) => (this.#components = this.#createComponents(opened)))
+      .then(this.#opening.resolve, this.#opening.reject);
     this.onWebhook();
   }
 
