@@ -205,6 +205,8 @@ test("130 days later, a deal prints on one page plus the appendix", async (t) =>
         for (const part of [...USERS, ...deal.texts, ...deal.fileNames, deal.item, "How to check this report"])
           assert.ok(text.includes(part), part);
         assert.equal(text.match(/signed no later than/g).length, deal.texts.length);
+        for (const name of await page.getByTestId("post").getByTestId("app-name").allInnerTexts())
+          assert.match(name, /^Name in the app \(not signed\):/);
         assert.equal(text.match(/UTC/g).length, 1);
         assert.match(text, /Signed but wrote nothing in this file:\s*2 members/);
         assert.doesNotMatch(text, /[{}]|deal-f86|[\da-f]{64}/);

@@ -90,6 +90,8 @@ test("a comparison is yellow if the file whose report is not shown has warnings"
       reports.map((report) => ({ report, fileName: "deal.jsonl" })),
     );
     const box = page.querySelector("[data-testid=comparison] .report-verdict");
+    if (box.dataset.tone === "caution")
+      assert.ok(box.textContent.includes(`listed under “${textsOf(page, "[data-testid=summary] h2")}”`));
     return [box.dataset.tone, /File \d has warnings/.exec(box.textContent)?.[0]];
   };
   assert.deepEqual(await boxOf(sample, retired), ["caution", "File 2 has warnings"]);
@@ -128,6 +130,17 @@ test("data is a table of text with nested tables, or complete JSON if it is too 
   assert.deepEqual(textsOf(page, "[data-part=data] td > table th"), ["amount"]);
   const large = Array(2_000).fill(1);
   assert.deepEqual(textsOf(await renderData(large), "[data-part=data] > pre"), [JSON.stringify(large)]);
+});
+
+test("a message's tables have at most 500 fields in all, and a lone value is shown as JSON", async () => {
+  const texts = [Array(300).fill(1), Array(300).fill(2), "I accept"].map((value) => JSON.stringify(value));
+  const page = await render({}, withMessage(0, { parts: texts.map((text) => ({ kind: "data", text })) }));
+  assert.equal(page.querySelectorAll("[data-part=data] tr").length, 300);
+  assert.deepEqual(textsOf(page, "[data-part=data] > pre"), texts.slice(1));
+});
+
+test("the two kinds of time are explained before the first message, however many follow", async () => {
+  assert.match(textsOf(await render(), "[data-testid=messages] > h2 + p")[0], /^“Dated” is the author's own claim/);
 });
 
 test("a reply refers to a message with data instead of quoting its JSON", async () => {

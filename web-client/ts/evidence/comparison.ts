@@ -214,7 +214,7 @@ function conflictComparison(reports: readonly Report[], overlap: Overlap): Compa
     kind: "conflict",
     headline: `The files contradict each other at ${where}`,
     summary:
-      "Both have valid signatures, but a conversation cannot have two versions. Either members signed both, or someone else used their keys. Unless the summary below shows which file is false, do not rely on either from that message onwards.",
+      "Both have valid signatures, but a conversation cannot have two versions. Either members signed both, or someone else used their keys. Unless the rest of this report shows which file is false, do not rely on either from that message onwards.",
     notes: reports.map(fileNote),
     ...overlap,
     // Prefer the file that starts earlier, because its warnings on the shared messages can take the earlier messages
@@ -272,7 +272,7 @@ function containedComparison(
   const showsInactive = lesserInactive?.some(({ agent }) => !mainInactive?.some((known) => known.agent === agent));
   const hasWarnings = ownSeverity(reports[lesser]) === "warning";
   const hasOtherWarnings = hasWarnings || showsInactive === true;
-  const why = hasWarnings ? "has warnings, which the summary lists" : "shows that a member is no longer active";
+  const why = hasWarnings ? "has warnings, listed under “Keep in mind”" : "shows that a member is no longer active";
   const covers = hasOtherWarnings
     ? `File ${lesser + 1} ${why}. The rest of the report covers file ${main + 1}.`
     : `The report below covers file ${main + 1}.`;

@@ -4,9 +4,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
 import { toDisplayParts } from "../rules/content/text.ts";
-import { readDataFields } from "./data_fields.ts";
+import { DataFieldReader } from "./data_fields.ts";
 
-const fieldsOf = (value) => readDataFields(toDisplayParts({ body: [{ type: "data", value }] })[0].text);
+const fieldsOf = (value, reader = new DataFieldReader()) =>
+  reader.read(toDisplayParts({ body: [{ type: "data", value }] })[0].text);
 const nest = (depth) => (depth === 0 ? 1 : [nest(depth - 1)]);
 
 test("objects and lists become nested fields, whatever punctuation their strings contain", () => {
@@ -28,7 +29,15 @@ test("objects and lists become nested fields, whatever punctuation their strings
 test("a string is quoted only if it could pass for another value", () => {
   for (const text of ["", "400", "-0.5", "false", "null", "(empty)", " a", "a\n", "“400”"])
     assert.deepEqual(fieldsOf({ [text]: text }), [[`“${text}”`, `“${text}”`]]);
-  for (const text of ["400 EUR", "2027-01-10", "true story"]) assert.equal(fieldsOf(text), text);
+  for (const text of ["400 EUR", "2027-01-10", "true story"]) assert.deepEqual(fieldsOf([text]), [["1", text]]);
+});
+
+test("a harmless direction mark does not let a string pass for a number", () => {
+  assert.deepEqual(fieldsOf({ price: "\u200e400" }), [["price", "“\u200e400”"]]);
+});
+
+test("data without fields has no table, so that it cannot pass for the post's text", () => {
+  for (const value of ["I accept", 400, true, null, {}, []]) assert.equal(fieldsOf(value), undefined);
 });
 
 test("hidden characters stay marked, and two keys that are the same once marked both keep their fields", () => {
@@ -46,6 +55,14 @@ test("data has no table if it exceeds six levels or 500 fields", () => {
   );
 });
 
+test("the parts of one post share the 500 fields, and a part without a table uses none", () => {
+  const reader = new DataFieldReader();
+  assert.deepEqual(
+    [300, 201, 200, 1].map((length) => fieldsOf(Array(length).fill(0), reader)?.length),
+    [300, undefined, 200, undefined],
+  );
+});
+
 test("a table has as many fields as its data", () => {
   const sum = (counts) => counts.reduce((total, count) => total + count + 1, 0);
   const countData = (value) =>
@@ -53,8 +70,9 @@ test("a table has as many fields as its data", () => {
   const countTable = (value) => (typeof value === "string" ? 0 : sum(value.map(([, inner]) => countTable(inner))));
   fc.assert(
     fc.property(fc.jsonValue({ maxDepth: 3, stringUnit: "binary" }), (value) => {
-      fc.pre(countData(value) <= 500);
-      assert.equal(countTable(fieldsOf(value)), countData(value));
+      const data = { value };
+      fc.pre(countData(data) <= 500);
+      assert.equal(countTable(fieldsOf(data)), countData(data));
     }),
   );
 });

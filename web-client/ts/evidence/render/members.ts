@@ -2,9 +2,8 @@
 import type { Member } from "../../rules/evidence/history_lines.js";
 import { deviceScopeCaveat } from "../devices_finding.js";
 import { formatNames } from "../member_names.js";
+import { groupMembersByRole } from "../member_roles.js";
 import { namedMembers } from "../report_headline.js";
-import { groupSilentMembers } from "../silent_members.js";
-import { authorsOf } from "../vouching.js";
 import { type Child, element } from "./dom.js";
 import type { MessageSource } from "./messages.js";
 
@@ -12,7 +11,6 @@ import type { MessageSource } from "./messages.js";
 export function membersView({ report: { result }, app }: MessageSource): Child {
   if (!result?.signaturesValid) return undefined;
   const { members } = result;
-  const authors = authorsOf(result);
   const row = (role: string, group: readonly Member[]): Child[] => {
     const named = namedMembers(group, result);
     const others = group.filter((member) => !named.includes(member));
@@ -30,12 +28,7 @@ export function membersView({ report: { result }, app }: MessageSource): Child {
     "section",
     { class: "report-members", "data-testid": "members" },
     element("h2", {}, "Who took part"),
-    element(
-      "dl",
-      {},
-      ...(authors.length > 0 ? row("Wrote", authors) : []),
-      ...[...groupSilentMembers(result)].flatMap(([role, group]) => row(role, group)),
-    ),
+    element("dl", {}, ...[...groupMembersByRole(result)].flatMap(([role, group]) => row(role, group))),
     scope && element("p", { class: "report-small" }, scope),
   );
 }

@@ -1,6 +1,7 @@
 /** Renders a report's messages. Everything that a member wrote is inside a frame, and the report's own text outside. */
 import type { DisplayPart } from "../../rules/content/text.js";
 import type { ReportedFile } from "../attachment_matching.js";
+import { DataFieldReader } from "../data_fields.js";
 import type { Report } from "../report.js";
 import type { ReportedMessage } from "../report_messages.js";
 import { messageTimesText, TIMES_LEGEND } from "../short_times.js";
@@ -50,9 +51,9 @@ export function messagesView(source: MessageSource, range?: Range): HTMLElement 
     "section",
     { class: "report-messages", "data-testid": "messages" },
     element("h2", {}, range?.title ?? (isFailed ? "Messages before the problem" : "Who said what")),
+    element("p", { class: "report-small" }, TIMES_LEGEND),
     list,
     more,
-    element("p", { class: "report-small" }, TIMES_LEGEND),
     isFailed &&
       element(
         "p",
@@ -80,6 +81,7 @@ function messageView(source: MessageSource, message: ReportedMessage, above: Rep
   const times = result && messageTimesText(result, number - 1);
   const member = result?.members.find(({ agent }) => agent === result.posts[number - 1]?.author);
   const fileParts: readonly DisplayPart[] = parts.filter(({ kind }) => kind === "file");
+  const fieldReader = new DataFieldReader();
   return element(
     "li",
     { "data-testid": "post", tabindex: "-1", class: hasWarning && "report-warned" },
@@ -95,7 +97,8 @@ function messageView(source: MessageSource, message: ReportedMessage, above: Rep
       "blockquote",
       {},
       ...parts.map((part) => {
-        if (part.kind !== "file") return part.kind === "data" ? dataView(part.text) : textView(part.text, "text");
+        if (part.kind === "data") return dataView(part.text, fieldReader);
+        if (part.kind !== "file") return textView(part.text, "text");
         const index = fileParts.indexOf(part);
         return attachmentView(part, index + 1, app.linkView(files[index], part.name));
       }),

@@ -1,7 +1,7 @@
 /** Renders the parts of a message: its text, its data and the names of its attachments. */
 import type { DisplayPart } from "../../rules/content/text.js";
 import { splitIntoBlocks } from "../../rules/content/text_blocks.js";
-import { type DataValue, readDataFields } from "../data_fields.js";
+import type { DataFieldReader, DataValue } from "../data_fields.js";
 import { type Child, element } from "./dom.js";
 
 /** Renders text in several blocks, because a malicious text could take seconds to lay out as one element. */
@@ -20,10 +20,10 @@ function valueView(value: DataValue): HTMLElement {
   return element("table", {}, element("tbody", {}, ...rows));
 }
 
-/** Renders a data part as a table of its fields. Data that is too large for a table is shown in full as JSON. */
-export function dataView(json: string): HTMLElement {
-  const value = readDataFields(json);
-  const contents = value === undefined ? element("pre", {}, ...blocksView(json)) : valueView(value);
+/** Renders a data part as a table of its fields. Data with no fields, or too many, is shown in full as JSON. */
+export function dataView(json: string, reader: DataFieldReader): HTMLElement {
+  const fields = reader.read(json);
+  const contents = fields === undefined ? element("pre", {}, ...blocksView(json)) : valueView(fields);
   return element("div", { "data-part": "data", dir: "ltr" }, contents);
 }
 

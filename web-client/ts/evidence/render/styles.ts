@@ -77,7 +77,7 @@ const MESSAGES = `
 .conclave-report .report-messages > ol > li:first-child { margin-top: 0.375em; }
 .conclave-report .report-messages > ol > li > * + * { margin-top: 0.25em; }
 .conclave-report .report-byline { display: flex; flex-wrap: wrap; gap: 0.125em 0.75em; align-items: baseline; }
-.conclave-report .report-messages > p { margin-top: 0.75em; }
+.conclave-report .report-messages > .report-mark { margin-top: 0.75em; }
 .conclave-report .report-byline > p { margin-left: auto; }
 @media screen and (max-width: 40rem) { .conclave-report .report-byline > p { flex-basis: 100%; } }
 .conclave-report blockquote { padding: 0.5em 0.875em; overflow: clip; border: 0; border-left: 3px solid var(--_edge); background: var(--_sunken); white-space: pre-wrap; }
@@ -165,8 +165,6 @@ const PRINT = `
   .conclave-report .report-messages > ol > li > div:empty { margin: 0; }
   .conclave-report .report-byline h3 { font-size: 0.9em; }
   .conclave-report .report-byline > * ~ * { font-size: 0.8em; }
-  /* The list of members has already labelled each name. */
-  .conclave-report .report-members ~ * .report-byline .report-label:first-child { display: none; }
   /* Keeps a short right-to-left message next to its author. */
   .conclave-report blockquote { width: fit-content; max-width: 100%; padding-block: 0.125em; }
   .conclave-report .report-attachment { margin-block: 0.125em; padding-block: 0; }
