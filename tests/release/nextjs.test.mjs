@@ -417,7 +417,7 @@ describe("the guide for a Next.js app", () => {
     const sent = create();
     const acceptance = offerContent("acceptance", sent);
     await save("user:ann", offerContent("offer", sent));
-    await save("user:ann", acceptance);
+    for (const author of ["user:ann", "agent:u-anns-unidentified-device"]) await save(author, acceptance);
     await save("user:ben", acceptance, "another");
     for (const content of [
       offerContent("acceptance", { ...sent, terms: "A poster for 9.00 EUR" }),
@@ -438,6 +438,11 @@ describe("the guide for a Next.js app", () => {
     provider.isDown = false;
     for (let retry = 0; retry < 2; retry++) await save("user:ann", offerContent("offer", unsent));
     assert.deepEqual(provider.charges, Array(2).fill(["rules", 9_000, unsent.id]));
+  });
+
+  test("an offer cannot have an amount that its terms would misstate", () => {
+    for (const cents of [9_000.4, -1, 0, Number.NaN, "9000"])
+      assert.throws(() => server.createOffer("rules", "ann", "A poster", cents), /positive integer/);
   });
 
   test("only a user whom the app allows can read the evidence, and every file is a download", async () => {
@@ -653,6 +658,28 @@ describe("the guide for a Next.js app", () => {
     await support.reload();
     await support.getByRole("alert").getByText("could not be loaded").waitFor();
     assert.equal(await support.getByTestId("post").count(), 0);
+
+    // An invalid name makes drawing fail, after the record has been loaded and checked.
+    await support.route(
+      (url) => url.pathname.endsWith("/evidence") && !url.searchParams.has("name"),
+      (route) => route.fulfill({ json: { records: [records[0]], files: [], names: { "user:ann": null } } }),
+    );
+    await support.reload();
+    await support.getByRole("alert").getByText("is not a string").waitFor();
+    assert.equal(await support.locator(".deal-record").count(), 0);
+    await support.context().close();
+  });
+
+  test("the support page looks up every member but the deal's witnesses, even if the record names no user", async () => {
+    // The witnesses of another deal stand in for devices that the Registry did not identify.
+    const support = await signIn("support", { dealId: "other" }, "/support");
+    await support.getByText("This deal has no records.").waitFor();
+    await support.route("**/evidence?*", async (route) =>
+      route.fulfill({ response: await route.fetch({ url: route.request().url().replace("=other", `=${DEAL}`) }) }),
+    );
+    await support.reload();
+    for (const name of await server.witnessNames(DEAL))
+      await support.getByText(`The device ${name} could not be looked up`).first().waitFor();
     await support.context().close();
   });
 
@@ -719,7 +746,7 @@ describe("the guide for a Next.js app", () => {
       const retirements = Object.keys(users).map((user) => `The device of ${user} was retired on`);
       for (const part of [...texts, ...Object.values(users), ...retirements, "terms.pdf"])
         assert.ok(firstPage.includes(part), `${part} is missing from ${firstPage}`);
-      assert.doesNotMatch(firstPage, /Warning|Save record/);
+      assert.doesNotMatch(firstPage, /Warning|Save record|could not be looked up/);
       await page.context().close();
     }
   });

@@ -5,7 +5,7 @@ import { deviceOf } from "@conclave/client/app";
 import { useConnection, useEndpoint } from "@conclave/client/react";
 import { type AppStatement, checkExport, type Report, renderReport } from "@conclave/client/verify";
 import { type ReactNode, useEffect, useState } from "react";
-import type { EvidenceList } from "@/lib/conclave/protocol";
+import { type EvidenceList, witnessNames } from "@/lib/conclave/protocol";
 
 type Evidence = EvidenceList & { names: Record<string, string> };
 
@@ -20,11 +20,13 @@ async function get(url: string): Promise<Response> {
 }
 
 /** Asks the Registry about the record's devices, because a file cannot show what happened after its timestamp. */
-async function describeRetirements(endpoint: Endpoint, { result }: Report): Promise<AppStatement[]> {
+async function describeRetirements(endpoint: Endpoint, dealId: string, { result }: Report): Promise<AppStatement[]> {
+  const witnesses = (await witnessNames(dealId)).map((name) => `agent:${name}`);
   const statements: AppStatement[] = [];
   for (const { agent, user } of result?.members ?? []) {
-    if (!user) continue;
-    const subject = `The device of ${user.slice("user:".length)}`;
+    if (witnesses.includes(agent)) continue;
+    // A record lacks a device's user if the witness could not look it up.
+    const subject = user ? `The device of ${user.slice("user:".length)}` : `The device ${agent.slice("agent:".length)}`;
     // Expected: the Registry is unreachable, which the warning covers. It also forgets an erased user's devices.
     const device = await deviceOf(endpoint, agent, { maxAgeMs: 0 }).catch(() => undefined);
     if (!device) statements.push({ text: `${subject} could not be looked up, and may be retired.`, isWarning: true });
@@ -48,19 +50,20 @@ async function loadRecords(endpoint: Endpoint, dealId: string): Promise<ReactNod
     const { files: attached } = await checkExport(file, { key });
     const files = await Promise.all(stored.filter((hash) => attached.some((one) => one.sha256 === hash)).map(download));
     const report = await checkExport(file, { key, files });
-    const statements = await describeRetirements(endpoint, report);
+    const statements = await describeRetirements(endpoint, dealId, report);
     for (const { message, number } of attached.filter((one) => !attachmentUrl(one)))
       statements.push({ message, text: `We have no copy of file ${number}.`, isWarning: true });
 
     const fileName = `${dealId}-${index + 1}-of-${records.length}.jsonl`;
-    const draw = (div: HTMLDivElement | null) =>
-      void (div && renderReport(div, report, { names, statements, attachmentUrl, files, fileName }).catch(alert));
+    // Draw the report before showing any, so that a failure cannot leave a gap among the records.
+    const drawn = document.createElement("div");
+    await renderReport(drawn, report, { names, statements, attachmentUrl, files, fileName });
     sections.push(
       <section key={name} className="deal-record">
         <a href={urlOf(name)} download={fileName}>
           Save record {index + 1} of {records.length}
         </a>
-        <div ref={draw} />
+        <div ref={(div) => div?.replaceChildren(drawn)} />
       </section>,
     );
   }

@@ -28,11 +28,11 @@ export interface Notice {
   readonly dealId: string;
   /** The user who wrote the post, such as `user:ann`. */
   readonly from: string;
-  /** The user who must open the app before the post can be certified. */
+  /** The user who must open the app, on the device that is a member, before the post can be certified. */
   readonly awaited: string;
 }
 
-/** The names under which `readEvidence` finds a deal's records, least recently updated first, and its attachments. */
+/** The names of a deal's stored records, least recently updated first, and of its attachments. */
 export interface EvidenceList {
   readonly records: readonly string[];
   readonly files: readonly string[];
