@@ -40,7 +40,10 @@ export interface ConversationRecord {
 export interface RecordedPost extends Post {
   /** The post's zero-based index in the conversation. */
   readonly position: number;
-  /** The user whose device wrote the post, or `author` if the file names no such user. */
+  /**
+   * The user whose device wrote the post, or `author` if the file names no such user. That can also be a device whose
+   * user the Registry keeps failing to name, so never conclude from a difference that another user wrote the post.
+   */
   readonly from: UserAddress | AgentAddress;
   /**
    * Whether no completed call has included the post. It can be `true` more than once, after a failure or a reset. A

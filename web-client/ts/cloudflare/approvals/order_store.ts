@@ -107,7 +107,7 @@ export class OrderStore {
 
   #query<Row>(statement: string, ...values: unknown[]): Row[] {
     if (!isSetUp(this.#storage, "orders")) setUpOrderTable(this.#storage);
-    else this.#hasMerged ||= !takeOverStarterTable(this.#storage);
+    else if (!this.#hasMerged) this.#hasMerged = !takeOverStarterTable(this.#storage);
     return this.#storage.sql.exec(statement, ...values).toArray() as Row[];
   }
 }
