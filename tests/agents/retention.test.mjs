@@ -9,7 +9,7 @@ import { contentText, Endpoint } from "../../target/client-package/dist/node.js"
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { countOnDisk } from "../support/disk.mjs";
-import { setClockBack } from "../support/backdated_worker.mjs";
+import { setClockBack } from "../support/past_clock.mjs";
 import { until } from "../support/until.mjs";
 import { waitUntilIdle } from "../support/internals.mjs";
 

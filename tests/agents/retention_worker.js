@@ -1,6 +1,6 @@
 // The Worker of starter_assistant_worker.js, with its clock set back by the variable `CLOCK_BACK_MS`.
 import { env } from "cloudflare:workers";
-import { inThePast, setClockBack } from "../support/backdated_worker.mjs";
+import { inThePast, setClockBack } from "../support/past_clock.mjs";
 import * as worker from "./starter_assistant_worker.js";
 import { waitUntilIdle } from "../support/internals.mjs";
 

@@ -62,7 +62,7 @@ const filesAboveWith = (pattern) => [
 ];
 
 test("every client module that calls endpoint.send() tracks the send in `PendingSends`", () => {
-  const senders = ["web-client/ts/agents/reply.ts", "web-client/ts/cloudflare/approvals/order_poster.ts"];
+  const senders = ["web-client/ts/agents/reply.ts", "web-client/ts/cloudflare/approvals/order_posting.ts"];
   assert.deepEqual(filesAboveWith(/endpoint\.(send|sendOnce)\(/).sort(), senders);
   // Saving a draft sends nothing, but it is tracked too, because `close` must wait for the last save.
   const others = ["web-client/ts/views/send_post.ts", "web-client/ts/react/chat/composer/draft_sync.ts"];

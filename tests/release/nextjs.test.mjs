@@ -16,7 +16,7 @@ import { build } from "esbuild";
 import { SignJWT } from "jose";
 import { addressWith, conversation, retireDevice } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
-import { setClockBack } from "../support/backdated_worker.mjs";
+import { setClockBack } from "../support/past_clock.mjs";
 import { launch } from "../support/browser.mjs";
 import { press, send, waitForCertified } from "../support/chat_page.mjs";
 import { Code, connect } from "../support/clients.mjs";
