@@ -4,6 +4,7 @@ import type { Report } from "../report.js";
 import { type Child, element } from "./dom.js";
 import type { MessageSource } from "./messages.js";
 import { completeBeforePrint } from "./mount.js";
+import { signersView } from "./signers.js";
 import { findingTone, isServerChecked, SIGNS } from "./verdict.js";
 
 const CONDITION = "These answers apply only if the file comes from the right server.";
@@ -17,8 +18,21 @@ export const appendixView = (...sections: Child[]): HTMLElement =>
     ...sections,
   );
 
+/** Renders the appendix of a file whose verdict is shown. A comparison passes both files' `attachments`. */
+export function fullAppendixView(source: MessageSource, attachments: readonly Child[], label?: string): HTMLElement {
+  const { report } = source;
+  return appendixView(
+    signersView(source, label),
+    explanationView(report),
+    ...attachments,
+    findingsView(report),
+    limitsView(report),
+    identifiersView(report),
+  );
+}
+
 /** Renders the longer explanation of a valid file. That of a failed check is shown with the verdict instead. */
-export const explanationView = ({ verdict, summary }: Report): Child =>
+const explanationView = ({ verdict, summary }: Report): Child =>
   verdict !== "failed" && element("p", { class: "report-quiet" }, summary);
 
 /** Creates a section that stays collapsed until it is opened or printed. */
@@ -54,7 +68,7 @@ export function attachmentsView({ report, pictures }: MessageSource, label?: str
  * Renders the list of findings. None is shown in green until the server's fingerprint matches, because a forger who
  * runs a server can produce a file that passes every other check (the `key-unchecked` verdict).
  */
-export function findingsView(report: Report): Child {
+function findingsView(report: Report): Child {
   if (report.findings.length === 0) return undefined;
   const isConditional = !isServerChecked(report);
   const rows = report.findings.map((finding) => {

@@ -2,14 +2,7 @@
 import { type Comparison, compare } from "../comparison.js";
 import type { Report } from "../report.js";
 import { AppContent } from "./app_content.js";
-import {
-  appendixView,
-  attachmentsView,
-  explanationView,
-  findingsView,
-  identifiersView,
-  limitsView,
-} from "./appendix.js";
+import { appendixView, attachmentsView, fullAppendixView, identifiersView, limitsView } from "./appendix.js";
 import { type Child, element } from "./dom.js";
 import { membersView } from "./members.js";
 import { type MessageSource, messagesView, type Range } from "./messages.js";
@@ -142,14 +135,7 @@ function bodyView(sides: Sides, comparison: Comparison, onCompareFingerprint: ((
     ...messages,
     summary,
     checkingStepsView(),
-    appendixView(
-      signersView(main, main.label),
-      explanationView(report),
-      ...attachments,
-      findingsView(report),
-      limitsView(report),
-      identifiersView(report),
-    ),
+    fullAppendixView(main, attachments, main.label),
   ];
 }
 

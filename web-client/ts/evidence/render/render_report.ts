@@ -4,20 +4,12 @@
  */
 import type { Report } from "../report.js";
 import { AppContent } from "./app_content.js";
-import {
-  appendixView,
-  attachmentsView,
-  explanationView,
-  findingsView,
-  identifiersView,
-  limitsView,
-} from "./appendix.js";
+import { attachmentsView, fullAppendixView } from "./appendix.js";
 import { membersView } from "./members.js";
 import { messagesView } from "./messages.js";
 import { mount } from "./mount.js";
 import { checkRenderArguments, type Container, type RenderOptions } from "./options.js";
 import { Pictures } from "./pictures.js";
-import { signersView } from "./signers.js";
 import { checkingStepsView, summaryView } from "./summary.js";
 import { fileNameView, nextStepButton, verdictView } from "./verdict.js";
 
@@ -54,14 +46,7 @@ export async function renderReport(container: Container, report: Report, options
     messagesView(source),
     summary,
     checkingStepsView(),
-    appendixView(
-      signersView(source),
-      explanationView(report),
-      attachmentsView(source),
-      findingsView(report),
-      limitsView(report),
-      identifiersView(report),
-    ),
+    fullAppendixView(source, [attachmentsView(source)]),
   ]);
   await source.pictures.draw(signal);
 }
