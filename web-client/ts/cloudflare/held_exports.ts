@@ -24,6 +24,10 @@ export function readHeldExport(sql: Sql, address: string): HeldExport | undefine
   return first && { name: first.name, file: new Blob(chunks.map(({ bytes }) => bytes)), from: first.firstPost };
 }
 
+export function deleteAllHeldExports(sql: Sql): void {
+  if (hasTable(sql, TABLE)) sql.exec(`DROP TABLE "${TABLE}"`);
+}
+
 export function deleteHeldExport(sql: Sql, address: string): void {
   if (!hasTable(sql, TABLE)) return;
   sql.exec(`DELETE FROM "${TABLE}" WHERE address = ?`, address);

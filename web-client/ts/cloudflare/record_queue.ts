@@ -16,7 +16,7 @@ import type { Address, AgentAddress } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { Semaphore } from "../rules/util/semaphore.js";
 import { DAY_MS } from "../rules/util/time.js";
-import { deleteHeldExport, readHeldExport } from "./held_exports.js";
+import { deleteAllHeldExports, deleteHeldExport, readHeldExport } from "./held_exports.js";
 import { type JobContext, JobQueue } from "./jobs/job_queue.js";
 import { IS_PENDING, type Job } from "./jobs/job_table.js";
 import { handOverRecord, type RecordHandler } from "./record_attempt.js";
@@ -102,7 +102,8 @@ export class RecordQueue extends JobQueue<RecordState> {
   /** Deletes every job, because a successor has other conversations. Returns how many were pending. */
   clear(): number {
     const pending = this.table.names(IS_PENDING);
-    for (const address of this.table.names("TRUE")) this.#delete(address);
+    deleteAllHeldExports(this.#storage.sql);
+    this.table.clear();
     return pending.length;
   }
 

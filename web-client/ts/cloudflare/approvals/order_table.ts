@@ -5,7 +5,7 @@
  */
 import type { ObjectStorage } from "../../hosts/durable_object/storage.js";
 import type { UserAddress } from "../../rules/types.js";
-import { hasTable, TABLE_VERSION, versionKey } from "../tables.js";
+import { hasTable, markSetUp } from "../tables.js";
 
 const NAME = "conclave.orders";
 export const TABLE = `"${NAME}"`;
@@ -41,7 +41,7 @@ export function setUpOrderTable(storage: ObjectStorage): void {
     storage.sql.exec(`CREATE TABLE IF NOT EXISTS ${TABLE} (${COLUMNS}, receipt, UNIQUE (id))`);
     storage.sql.exec(`CREATE INDEX "${NAME}.user" ON ${TABLE} (user, approvedAt)`);
     copyKeyedOrders(storage);
-    storage.kv.put(versionKey("orders"), TABLE_VERSION);
+    markSetUp(storage, "orders");
   });
 }
 

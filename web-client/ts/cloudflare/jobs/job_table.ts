@@ -3,7 +3,7 @@
  * `kv.list` iterator at a time: ours would invalidate the app's if it set a timer for each of its keys.
  */
 import type { ObjectStorage } from "../../hosts/durable_object/storage.js";
-import { hasTable, isSetUp, TABLE_VERSION, versionKey } from "../tables.js";
+import { hasTable, isSetUp, markSetUp } from "../tables.js";
 
 /** The SQL condition for a job that has work to do. SQLite reads this number as infinity. */
 export const IS_PENDING = "dueAt < 9e999";
@@ -62,6 +62,10 @@ export class JobTable<State = null> {
     this.#query("DELETE", "name = ?", name);
   }
 
+  clear(): void {
+    this.#query("DELETE", "TRUE");
+  }
+
   /** Returns `columns` of the jobs that meet an SQL condition, which may end with an order and a limit. */
   select<Row>(columns: string, condition: string, ...values: unknown[]): Row[] {
     return this.#query(`SELECT ${columns}`, condition, ...values) as Row[];
@@ -89,14 +93,14 @@ export class JobTable<State = null> {
 
   /** Runs in one transaction, so that each job is in exactly one table after a reset. */
   #setUp(former: typeof FORMER_TABLES = []): void {
-    const { sql, kv } = this.#storage;
+    const { sql } = this.#storage;
     this.#storage.transactionSync(() => {
       for (const definition of SCHEMA) sql.exec(`CREATE ${definition}`);
       for (const [name, columns] of former) {
         sql.exec(`INSERT OR REPLACE INTO ${TABLE} SELECT ${columns} FROM "${name}"`);
         sql.exec(`DROP TABLE "${name}"`);
       }
-      kv.put(versionKey("jobs"), TABLE_VERSION);
+      markSetUp(this.#storage, "jobs");
     });
   }
 }
